@@ -92,7 +92,7 @@ runs:
             echo "$TEST_COMMAND"
         }
         checksum() { cksum | cut -d ' ' -f 1; }
-        # A key must have no comma. Earlier versions of this action went on with the commit after the name of the workload.
+        # A key must have no comma.
         any=cachebench-${WORKLOAD//,/-}-
         same_arguments=${any}arguments-$(words | checksum)-
         same_matrix=${same_arguments}job-$(checksum <<< "$MATRIX")-
@@ -106,7 +106,7 @@ runs:
         } >> "$GITHUB_OUTPUT"
 
     # GitHub lets pull requests, also from forks, and merge queues read what runs on the default branch have saved. Each key is a prefix,
-    # and gives the newest entry that begins with it. The last two also find the entries of earlier versions of this action.
+    # and gives the newest entry that begins with it.
     - name: Restore the baseline
       id: restore
       if: ${{ (github.event.pull_request || github.event.merge_group) && !inputs.baseline }}
@@ -118,7 +118,6 @@ runs:
           ${{ steps.names.outputs.same-job }}
           ${{ steps.names.outputs.same-matrix }}
           ${{ steps.names.outputs.same-arguments }}
-          ${{ steps.names.outputs.any }}${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
           ${{ steps.names.outputs.any }}
 
     # A job with another name may record the baseline for this one. The prefix of the workload `tests` also fits the entries of `tests-slow`.
@@ -129,13 +128,11 @@ runs:
         KEY: ${{ steps.restore.outputs.cache-matched-key }}
         ANY: ${{ steps.names.outputs.any }}
         SAME_MATRIX: ${{ steps.names.outputs.same-matrix }}
-        ARGUMENTS: ${{ inputs.arguments }}
-        MATRIX: ${{ toJSON(matrix) }}
       run: |
-        rest=${KEY#"$ANY"} earlier='^[0-9a-f]{40,64}(-|$)' current='^arguments-[0-9]+-job-'
-        if [[ $KEY = "$SAME_MATRIX"* ]] || [[ $rest =~ $earlier && -z $ARGUMENTS && $MATRIX = null ]]; then
+        rest=${KEY#"$ANY"} current='^arguments-[0-9]+-job-'
+        if [[ $KEY = "$SAME_MATRIX"* ]]; then
             exit 0
-        elif [[ $rest =~ $earlier || $rest =~ $current ]]; then
+        elif [[ $rest =~ $current ]]; then
             touch "$RUNNER_TEMP/cachebench-other-job"
         else
             rm -rf cachebench-baseline

@@ -42,7 +42,7 @@ try:
     pathlib.Path(folder, "info.txt").write_text(redis("info"))
     capture = [cachebench, "capture", f"redis://127.0.0.1:{port}"]
     captures = [
-        subprocess.Popen([*capture, "--rate", rate, "--out", f"{folder}/{rate}.json"], stdout=subprocess.DEVNULL)
+        subprocess.Popen([*capture, "--keys-per-second", rate, "--out", f"{folder}/{rate}.json"], stdout=subprocess.DEVNULL)
         for rate in ["100", "1500"]
     ]
     assert all(process.wait() == 0 for process in captures)

@@ -49,7 +49,6 @@ options+=(--config profile.dev.debug-assertions=false)
 for crate in embedded-server eviction; do options+=(--config "profile.dev.package.$crate.debug-assertions=true"); done
 if [ $suite = quick ]; then programs=(--lib --test pure --test tidy); else programs=(--lib --tests); fi
 export CACHEBENCH_ASSERTIONS=1
-export CACHEBENCH_INTERFACE=$PWD/target/interface
 # Clearing huge pages takes a sixth of the CPU time of a short run. The long tests keep the allocator as users have it.
 if [ $suite != integrations ]; then export MIMALLOC_ALLOW_THP=0; fi
 
@@ -114,8 +113,7 @@ build() {
         echo "FAILED: the compiler has warnings"
         return 1
     fi
-    # `tidy` reads the public interface that rustdoc writes.
-    if [ $suite != integrations ]; then RUSTDOC=$PWD/scripts/rustdoc-json.sh cargo test "${options[@]}" --quiet --doc >&3; fi
+    if [ $suite != integrations ]; then cargo test "${options[@]}" --quiet --doc >&3; fi
 }
 
 # Prints the first filter after the given line of the configuration.

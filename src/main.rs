@@ -5,5 +5,5 @@ use std::process::ExitCode;
 use cachebench_allocator as _;
 
 fn main() -> ExitCode {
-    cachebench::cli::main(std::env::args_os()).into()
+    cachebench::main(std::env::args_os()).into()
 }

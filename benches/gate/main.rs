@@ -20,7 +20,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use cachebench::runner::StopFlag;
+use cachebench_loadgen::StopFlag;
 use clap::{Parser, ValueEnum};
 use serde_json::Value;
 

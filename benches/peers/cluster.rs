@@ -93,7 +93,7 @@ fn form_in_one_process() -> f64 {
     let setting = format!("cluster-node-timeout={NODE_TIMEOUT_MS}");
     let begin = Instant::now();
     let mut process = Command::new(env!("CARGO_BIN_EXE_cachebench"))
-        .args(["cluster", "--port", "0", "--set", &setting])
+        .args(["cluster", "--port", "0", "--directive", &setting])
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

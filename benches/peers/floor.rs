@@ -102,7 +102,6 @@ fn workload_cpu_us(server: &Server, pipeline: u32) -> f64 {
             .args(line.split(' ')),
     );
     let cpu_s = cpu_of_children() - before;
-    let recording =
-        cachebench::recording::read::read(&folder.path().join("out")).expect("a recording");
+    let recording = cachebench_stored::read::read(&folder.path().join("out")).expect("a recording");
     cpu_s * 1e6 / recording.variants[0].repetitions[0].phases[0].operations as f64
 }

@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use cachebench::traffic::{Stream, Zipfian};
+use cachebench_traffic::{Stream, Zipfian};
 
 use crate::client::cpu_of_children;
 use crate::common::Kind;

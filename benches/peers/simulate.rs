@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use cachebench::traffic::{Stream, Zipfian};
+use cachebench_traffic::{Stream, Zipfian};
 
 use crate::client::succeed;
 use crate::common::Kind;

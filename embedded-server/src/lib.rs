@@ -110,9 +110,3 @@ pub use embed::inspect::{Look, LookError};
 pub use log::{Level, Log};
 pub use server::listen::BindError;
 pub use server::{Options, Server};
-
-mod old_methods;
-mod old_paths;
-
-#[doc(hidden)]
-pub use crate::old_paths::in_root::*;

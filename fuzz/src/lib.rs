@@ -10,21 +10,25 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use cachebench::capture::rdb;
-use cachebench::loadgen::memcached::{Dialect, Translator};
-use cachebench::loadgen::replay::key_uses;
-use cachebench::loadgen::resp::encode::append_command;
-use cachebench::loadgen::resp::scan::{Scanner, Step};
-use cachebench::recording::model::Latency;
-use cachebench::recording::{packed_columns, read};
-use cachebench::sizing::access_log::KeyGrowth;
-use cachebench::sizing::key_sample::{KeySample, SampledKey};
-use cachebench::sizing::plan::{PlanRequest, plan};
-use cachebench::sizing::price_list::read_price_list;
-use cachebench::sizing::sampled_keys::SampledKeys;
-use cachebench::sizing::server_memory::ServerMemory;
-use cachebench::sizing::source::Source;
-use cachebench::trace::{Columns, Format, Trace, recognize};
+use cachebench_capture::rdb;
+use cachebench_loadgen::memcached::{Dialect, Translator};
+use cachebench_loadgen::resp::scan::{Scanner, Step};
+use cachebench_model::plan::{TraceColumns as Columns, TraceFormat as Format};
+use cachebench_model::recording::packed_columns;
+use cachebench_model::recording::records::Latency;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::order::plan::PlanRequest;
+use cachebench_sizing::order::plan::{Wishes, plan_with};
+use cachebench_sizing::order::price_list::PriceList;
+use cachebench_sizing::predict::predictor::Predictor;
+use cachebench_sizing::sample::capture::Capture;
+use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
+use cachebench_stored::read;
+use cachebench_support::input::decode;
+use cachebench_traces::key_uses::key_uses;
+use cachebench_traces::trace::{Trace, recognize};
+use cachebench_traffic::phase::encode::append_command;
 use embedded_server::acl;
 use embedded_server::cluster::bus_codec;
 use embedded_server::config::Config;
@@ -285,7 +289,7 @@ pub fn trace(data: &[u8]) {
 pub fn recorded_traffic(data: &[u8]) {
     let turns = [true, false].into_iter().cycle();
     let pieces = turns.zip(data.split(|byte| *byte == 0));
-    let file = cachebench::record::trace_of(pieces, data.len().is_multiple_of(4));
+    let file = cachebench_proxy::trace_of(pieces, data.len().is_multiple_of(4));
     let file = Cursor::new(file.expect("memory for compression"));
     let mut trace = Trace::new("t", file, &Format::Monitor).expect("its header");
     while trace.next().expect("its commands").is_some() {}
@@ -324,8 +328,18 @@ pub fn planning(data: &[u8]) {
     // An answer takes much longer than the parsers, so only one of 256 inputs asks for one.
     match kind {
         0 => {
-            let Ok(keys) = SampledKeys::new(&key_sample(bytes), |_| KeyGrowth::Unknown) else {
-                return;
+            let capture = Capture::from(key_sample(bytes));
+            let sources = Sources {
+                log: None,
+                capture: Some(&capture),
+                is_dump: false,
+                sizes: None,
+                given: Given::default(),
+                server: ServerMemory::Redis82.into(),
+                convert: |_, _, _, _| None,
+                replay: cachebench_simulator::scaled_model::misses,
+                miniature: cachebench_simulator::miniature::misses_per_s,
+                options: &|_| PatternOptions::default(),
             };
             let request = PlanRequest {
                 traffic_factor: 1.0 + f64::from(bytes.first().copied().unwrap_or(0)) / 4.0,
@@ -335,12 +349,14 @@ pub fn planning(data: &[u8]) {
                 node_types: Vec::new(),
                 replicas_per_master: 1,
             };
-            if let Ok(answer) = plan(&Source::Keys(keys), &request) {
-                assert!((0.0..=1.0).contains(&answer.order.hit_ratio.value));
+            if let Ok(predictor) = Predictor::new(&sources, request.traffic_factor)
+                && let Ok(planned) = plan_with(&sources, &predictor, &request, &Wishes::default())
+            {
+                assert!((0.0..=1.0).contains(&planned.answer.order.hit_ratio.value));
             }
         }
         1..128 => drop(rdb::key_sample(Cursor::new(bytes.to_vec()))),
-        _ => drop(read_price_list(bytes)),
+        _ => drop(decode(bytes).map(|text| PriceList::read(&text))),
     }
 }
 

@@ -9,7 +9,7 @@ use redis::{AsyncConnectionConfig, RedisConnectionInfo};
 use tokio::task::JoinHandle;
 
 use super::cached_page::PageKey;
-use cachebench_loadgen::{Access, AccessExt, open_connection};
+use cachebench_loadgen::{Access, open_connection};
 use cachebench_model::plan::KeySpace;
 use cachebench_traffic::{KeyNames, slot};
 

@@ -11,7 +11,6 @@ use cachebench_loadgen::resp::value::Value;
 use cachebench_model::command_table::Command;
 use cachebench_sizing::sample::capture::HotKey;
 use cachebench_targets::TargetError;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::key_uses::key_uses;
 use cachebench_traces::trace::{Action, Format, Key, Trace};
 use cachebench_traffic::belady::Use;
@@ -32,7 +31,7 @@ impl KeyReads {
     /// Counts the reads of whole values in the `log` of a `master` or of one of its replicas. The size of a hash says nothing about HGET.
     pub fn count(&mut self, master: usize, log: impl Read + Send + 'static) {
         // Whoever uses the log reports what is wrong with it.
-        let Ok(mut trace) = Trace::of_format("", log, &Format::Monitor) else {
+        let Ok(mut trace) = Trace::new("", log, &Format::Monitor) else {
             return;
         };
         for _ in 0..COMMANDS_MAX {

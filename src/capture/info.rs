@@ -2,7 +2,6 @@
 
 use super::key_memory;
 use cachebench_sizing::sample::capture::{Activity, MasterMemory};
-use cachebench_targets::InfoExt as _;
 use cachebench_targets::memory_overhead::counted_memory;
 use cachebench_targets::{Info, usable_limit};
 

@@ -443,8 +443,6 @@ mod tests {
         }
     }
 
-    use cachebench_targets::InfoExt as _;
-
     #[test]
     fn every_form_gives_the_same_figures() {
         let plain = "# Memory\nused_memory:1048576\nmaxmemory:2097152\nmaxmemory_policy:allkeys-lru\nerrorstat_OOM:count=4\ndb0:keys=30,expires=20,avg_ttl=5\n";

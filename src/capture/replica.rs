@@ -10,7 +10,6 @@ use crate::node::reads;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_model::stats::format;
 use cachebench_targets::Control;
-use cachebench_targets::InfoExt as _;
 
 /// How far OBJECT IDLETIME may differ among keys loaded by one full sync: the LRU clock counts whole seconds, and lags.
 const SYNC_SPREAD_S: f64 = 2.0;

@@ -15,7 +15,6 @@ use cachebench_sizing::monitoring::History;
 use cachebench_sizing::sample::account::ReportedMemory;
 use cachebench_sizing::sample::capture::{Activity, MasterMemory};
 use cachebench_targets::Info;
-use cachebench_targets::InfoExt as _;
 
 /// Why no prediction follows from the outputs of INFO.
 #[derive(Debug, Clone, Copy, Error)]

@@ -7,8 +7,6 @@ use std::time::Duration;
 use super::CaptureError;
 use cachebench_loadgen::Access;
 use cachebench_model::plan::Endpoint;
-use cachebench_targets::ControlExt as _;
-use cachebench_targets::InfoExt as _;
 use cachebench_targets::{BufferAllowance, Control, Info, TargetError, external, replication};
 
 /// The time limit for a replica. Hosted services announce addresses of their own network, to which nothing answers from outside.

@@ -27,7 +27,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FOLDER")]
     folder: Option<PathBuf>,
     /// Set a configuration directive on every node, for example cluster-node-timeout=5000; may be repeated
-    #[arg(long, visible_alias = "set", value_name = "DIRECTIVE=VALUE", value_parser = directive)]
+    #[arg(long, value_name = "DIRECTIVE=VALUE", value_parser = directive)]
     directive: Vec<(String, String)>,
     #[command(flatten)]
     format: Format,

@@ -10,10 +10,8 @@ use super::report::output;
 use super::run::runs;
 use cachebench_files::write::path_texts;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_report::ComparisonFiguresExt as _;
-use cachebench_report::ComparisonFiguresSectionsExt as _;
 use cachebench_report::comparison;
-use cachebench_report::comparison::{ComparisonFigures, WithAnswer};
+use cachebench_report::comparison::ComparisonFigures;
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_verdicts::gate::comparable::{Aspect, Difference, matching_variants, obstacles};
@@ -27,12 +25,7 @@ pub(super) struct Arguments {
     #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
     /// Compare the results even if they differ in this respect
-    #[arg(
-        long = "allow-different",
-        visible_alias = "allow",
-        value_name = "ASPECT",
-        value_delimiter = ','
-    )]
+    #[arg(long = "allow-different", value_name = "ASPECT", value_delimiter = ',')]
     allow: Vec<Allowed>,
     #[command(flatten)]
     out: Out,
@@ -92,9 +85,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     )?;
     figures.files = path_texts(&files);
     let written = output::describe_files(&folder, &files);
-    let output = WithAnswer::of(&recordings, figures);
-    let report = output.figures.describe(&output.answer, &commits, &[]);
-    arguments.format.print(&output, &report, Some(written))?;
+    let report = figures.describe(&commits, &[]);
+    arguments.format.print(&figures, &report, Some(written))?;
     Ok(Exit::Done)
 }
 
@@ -154,7 +146,7 @@ fn incomparable_message(name: &str, other: &str, found: &[Difference]) -> String
     aspects.dedup();
     format!(
         "{name} and {other} differ in more than the server, so their results are not comparable:{}\n\
-         To compare them anyway, add --allow {}",
+         To compare them anyway, add --allow-different {}",
         list.collect::<String>(),
         aspects.join(",")
     )

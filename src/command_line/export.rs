@@ -20,12 +20,7 @@ pub(super) struct Arguments {
     #[arg(value_name = "RESULTS")]
     recording: PathBuf,
     /// Output format
-    #[arg(
-        long = "service",
-        visible_alias = "to",
-        value_name = "FORMAT",
-        ignore_case = true
-    )]
+    #[arg(long = "service", value_name = "FORMAT", ignore_case = true)]
     to: Service,
     #[command(flatten)]
     metric: Metrics,

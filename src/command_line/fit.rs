@@ -19,7 +19,7 @@ use cachebench_planning::workload_writer::{Traffic, names};
 use cachebench_sizing::details::KeySpaceName;
 use cachebench_support::input::BadInput;
 use cachebench_support::shell;
-use cachebench_workload::{self as workload, Overrides, describe};
+use cachebench_workload::{self as workload, Changes, describe};
 
 /// The name and version of the JSON format that `cachebench fit` prints.
 const SCHEMA: &str = "cachebench.fit/1";
@@ -94,7 +94,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         })?;
         return Ok(Exit::Done);
     }
-    let description = describe(&workload::load(&file, &text, &Overrides::default())?);
+    let description = describe(&workload::load(&file, &text, &Changes::default())?);
     terminal::result(&format!(
         "{description}\n\n{}.\nWritten to {file}. To run it: cachebench run {}",
         KeySpaceName::list(&key_spaces),

@@ -7,14 +7,14 @@ use super::examples::Examples;
 use super::fit::Written;
 use super::init::Copied;
 use super::options::output_format::Format;
-use super::simulate::SimulationOutput;
 use super::{exit_code::Exit, terminal};
-use cachebench_report::comparison::WithAnswer;
+use cachebench_report::comparison::ComparisonFigures;
 use cachebench_report::contents::ContentsReport;
 use cachebench_report::gate::Explained;
 use cachebench_report::gate::many::TestResults;
 use cachebench_report::metric_values::WithMetrics;
 use cachebench_report::schema_of;
+use cachebench_report::simulation::Simulation;
 use cachebench_report::trend::History;
 use cachebench_sizing::details::DetailedAnswer;
 use cachebench_sizing::order::from_figures::FromFigures;
@@ -88,13 +88,13 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Check => schema_of::<Findings>().to_value(),
         Of::Examples => schema_of::<Examples>().to_value(),
         Of::Init => schema_of::<Copied>().to_value(),
-        Of::Comparison => schema_of::<WithAnswer>().to_value(),
+        Of::Comparison => schema_of::<ComparisonFigures>().to_value(),
         Of::Gate => schema_of::<Explained>().to_value(),
         Of::Tests => schema_of::<TestResults>().to_value(),
         Of::Study => schema_of::<cachebench_report::study::Study>().to_value(),
         Of::TraceProfile => schema_of::<cachebench_report::trace_profile::TraceReport>().to_value(),
         Of::Trend => schema_of::<History>().to_value(),
-        Of::Simulation => schema_of::<SimulationOutput>().to_value(),
+        Of::Simulation => schema_of::<Simulation>().to_value(),
         Of::Plan => schema_of::<DetailedAnswer>().to_value(),
         Of::PlanFromFigures => schema_of::<FromFigures>().to_value(),
         Of::Fit => schema_of::<Written>().to_value(),

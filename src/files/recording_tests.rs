@@ -179,7 +179,7 @@ fn a_failed_write_keeps_the_old_file_and_leaves_no_temporary_one() {
         .latency
         .histogram
         .truncate(40);
-    let error = write_tables(&damaged, folder.path()).unwrap_err();
+    let error = write_tables(&damaged, folder.path(), &mut |_| {}).unwrap_err();
     assert!(error.to_string().contains("latency.hlog"), "{error}");
     assert_eq!(fs::read_to_string(&path).unwrap(), "old");
     assert_eq!(
@@ -193,7 +193,7 @@ fn a_failed_write_keeps_the_old_file_and_leaves_no_temporary_one() {
 fn the_tables_have_a_row_for_everything() {
     let folder = tempfile::tempdir().unwrap();
     let recording = fixture::lru_flood();
-    let files = write_tables(&recording, folder.path()).unwrap();
+    let files = write_tables(&recording, folder.path(), &mut |_| {}).unwrap();
     assert_eq!(files.len(), 3);
     let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
 

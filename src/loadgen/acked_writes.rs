@@ -221,13 +221,12 @@ impl AckedWrites {
     }
 }
 
-#[easy_ext::ext(AckedWritesExt)]
-pub impl AckedWrites {
-    fn journal(&self) -> Option<&Journal> {
+impl AckedWrites {
+    pub fn journal(&self) -> Option<&Journal> {
         self.journal.as_ref()
     }
 
-    fn with_journal(mut self, is_wanted: bool) -> Self {
+    pub fn with_journal(mut self, is_wanted: bool) -> Self {
         self.journal = is_wanted.then(Journal::default);
         self
     }

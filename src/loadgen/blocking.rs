@@ -13,7 +13,7 @@ use crate::resp::value::{FromReply, Value};
 use crate::server_address::Peer;
 use crate::silent_servers;
 use crate::transport::Stream;
-use crate::{Access, LoadError, PeerExt as _, open_unguarded};
+use crate::{Access, LoadError, open_unguarded};
 use cachebench_traffic::phase::encode::append_command;
 
 /// Maximum length in bytes of the reply to an administrative command.

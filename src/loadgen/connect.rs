@@ -1,55 +1,24 @@
 //! Opens connections: TCP or Unix socket, TLS, and login commands, within a time limit.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Instant;
 
-use cachebench_support::threads::locked;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
-use super::allowance::{Allowance, GuardedConnection, Payer};
+use super::allowance::{GuardedConnection, Payer};
 use super::cluster::{ClusterConnection, LibraryConnection};
 use super::error::LoadError;
 use super::memcached::{self, Refusal};
 use super::renewed_password::{self, Renewals};
 use super::resp::scan::{LINE_LIMIT, Malformed, Reply, Scanner, Step};
-use super::server_address::{Access, LoginCommand, Peer};
+use super::server_address::{Access, LoginCommand};
 use super::socket_counters;
 use super::tls;
 use super::transport::Stream;
-use crate::AccessWireExt as _;
 
 /// Initial size of the buffer for the reply to a login command, in bytes.
 const PIECE: usize = 4096;
-
-/// Knows the allowances of the nodes of one target.
-pub trait Allowances: Send + Sync {
-    /// Returns none if `peer` is no node of the target.
-    fn of(&self, peer: &Peer) -> Option<Arc<Allowance>>;
-}
-
-/// [`Access`] is released and gets no new field, so connections find their allowance here.
-fn guarded() -> MutexGuard<'static, Vec<Weak<dyn Allowances>>> {
-    static GUARDED: Mutex<Vec<Weak<dyn Allowances>>> = Mutex::new(Vec::new());
-    locked(&GUARDED)
-}
-
-/// Makes new connections to the nodes of `target` spend their allowances, until it is dropped.
-pub fn enforce(target: Weak<dyn Allowances>) {
-    let mut all = guarded();
-    all.retain(|one| one.strong_count() > 0);
-    all.push(target);
-}
-
-/// A connection to a cluster has no allowance, but each of its connections to a node.
-fn allowance_of(access: &Access) -> Option<Arc<Allowance>> {
-    if access.cluster.is_some() || access.library.is_some() {
-        return None;
-    }
-    let all: Vec<_> = guarded().iter().filter_map(Weak::upgrade).collect();
-    all.iter().find_map(|target| target.of(&access.peer))
-}
 
 /// Opens a connection that is ready for commands. If a run protects the keys of others on this server, the connection holds back
 /// requests that could evict them.
@@ -58,7 +27,7 @@ fn allowance_of(access: &Access) -> Option<Arc<Allowance>> {
 ///
 /// When the server cannot be reached, rejects the login, does not speak the expected protocol, or takes too long.
 pub async fn open_connection(access: &Access) -> Result<Stream, LoadError> {
-    let Some(allowance) = allowance_of(access) else {
+    let Some(allowance) = access.allowance() else {
         return open_unguarded(access).await;
     };
     let payer = Payer::new(allowance).await.ok_or(LoadError::Cancelled)?;

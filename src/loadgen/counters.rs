@@ -17,7 +17,6 @@ use super::socket_counters::SocketCounts;
 use super::stalls::Waits;
 use super::timeline::{Intervals, Timeline};
 use crate::resp::scan::Reply;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{FanOut, KeySpace, Operation};
 use cachebench_model::recording::cache_timeline::recorder::Recorder;
 use cachebench_model::recording::counts::Refills;
@@ -656,17 +655,16 @@ pub struct Measured {
     pub intervals: Intervals,
 }
 
-#[easy_ext::ext(MeasuredExt)]
-pub impl Measured {
-    fn fields(&self) -> &Fields {
+impl Measured {
+    pub fn fields(&self) -> &Fields {
         &self.fields
     }
 
-    fn totals(&self) -> &Totals {
+    pub fn totals(&self) -> &Totals {
         &self.totals
     }
 
-    fn with_queries(mut self, queries: BySecond) -> Self {
+    pub fn with_queries(mut self, queries: BySecond) -> Self {
         self.totals.queries = queries;
         self
     }

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use super::resp::scan::{head, number};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Argument, ArgumentPart, Effect, Operation, Plan};
-use cachebench_model::{OperationExt as _, OperationLookupExt as _};
 use cachebench_traces::key_uses::key_uses;
 use cachebench_traces::trace::{Action, Request};
 use cachebench_traffic::belady::Use;

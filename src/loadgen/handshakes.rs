@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use super::latency_buckets::LatencyBuckets;
 use super::progress::PhaseProgress;
 use super::server_address::{Access, Peer};
-use crate::PeerExt as _;
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_support::system::TcpFigures;
 

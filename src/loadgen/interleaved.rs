@@ -209,18 +209,14 @@ impl InterleavedLoad {
     }
 }
 
-#[easy_ext::ext(InterleavedLoadExt)]
-pub impl InterleavedLoad
-where
-    Self: Sized,
-{
+impl InterleavedLoad {
     /// Connects to the server of each job. The load of each job must be a closed loop without an end, or the replay of
     /// a trace.
     ///
     /// # Errors
     ///
     /// When a connection cannot be established.
-    fn connect(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
+    pub fn connect(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
         let runtime = local_runtime()?;
         let sides = runtime.block_on(async {
             let mut sides = Vec::with_capacity(jobs.len());
@@ -243,7 +239,7 @@ where
     }
 
     /// From now on, the server with the index `server` also gets `share` requests of `job` for each measured one.
-    fn add_beside(
+    pub fn add_beside(
         &mut self,
         server: usize,
         job: &Job<'_>,
@@ -268,7 +264,7 @@ where
 
     /// Gives every server, in random order, the next `requests` requests of its load, and those that follow their replies. Returns
     /// the length of the longest time slice in nanoseconds.
-    fn play_requests(&mut self, requests: u64, interrupt: &StopFlag) -> Result<u64, LoadError> {
+    pub fn play_requests(&mut self, requests: u64, interrupt: &StopFlag) -> Result<u64, LoadError> {
         if interrupt.is_stopped() {
             return Err(LoadError::Cancelled);
         }
@@ -290,19 +286,19 @@ where
     /// Adapts to a machine on which other programs need the cores. Polling would use up the thread's share of a core. And without an
     /// idle core, the system leaves each server where it is, beside this thread or on another core, which changes its CPU time per
     /// request by tens of percent. So the thread takes another core for each round, and all servers get the same mix.
-    fn share_the_machine(&mut self) {
+    pub fn share_the_machine(&mut self) {
         self.busy_polls = false;
         self.cores = system::allowed_cores();
     }
 
     /// Closes all connections, whose buffers would otherwise take memory from the keys.
-    fn disconnect(&mut self) {
+    pub fn disconnect(&mut self) {
         self.sides.clear();
         self.beside.clear();
     }
 
     /// Lets each parallel load that is too rare to have sent anything yet send a request in the next time slice.
-    fn include_rare_loads(&mut self) {
+    pub fn include_rare_loads(&mut self) {
         for load in self.beside.iter_mut().flatten() {
             if load.state.engine.schedule.taken() == 0 {
                 load.owed = 1.0;
@@ -311,24 +307,24 @@ where
     }
 
     /// Returns the replies of the first server in the results that were last taken.
-    fn take_replies(&mut self) -> Vec<Replies> {
+    pub fn take_replies(&mut self) -> Vec<Replies> {
         std::mem::take(&mut self.replies)
     }
 
     /// Returns the size of the first server's replies since this method was last called.
-    fn take_reply_bytes(&mut self) -> u64 {
+    pub fn take_reply_bytes(&mut self) -> u64 {
         let first = self.sides.first_mut();
         first.map_or(0, |side| std::mem::take(&mut side.engine.reply_bytes))
     }
 
     /// Returns for each server the operations in the results that were last taken.
-    fn take_operations(&mut self) -> Vec<Vec<MeasuredKind>> {
+    pub fn take_operations(&mut self) -> Vec<Vec<MeasuredKind>> {
         std::mem::take(&mut self.by_operation)
     }
 
     /// Returns the longest wait for each server in nanoseconds since this method was last called, without the time in which this thread
     /// did not run.
-    fn take_stalls(&mut self) -> Vec<u64> {
+    pub fn take_stalls(&mut self) -> Vec<u64> {
         let sides = self.sides.iter_mut();
         sides
             .map(|side| std::mem::take(&mut side.stalls.longest_wait_ns))

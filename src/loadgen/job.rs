@@ -12,7 +12,6 @@ use super::schedule::Schedule;
 use super::server_address::Access;
 use super::share::SubscriberShare;
 use super::virtual_clock::{TimeTeller, VirtualTime, declared_pipeline};
-use crate::ScheduleExt as _;
 use cachebench_model::plan::{ClientLibrary, Timeouts};
 use cachebench_traffic::fates::SharedFates;
 use cachebench_traffic::phase::own_data::OwnData;

@@ -6,9 +6,7 @@ use std::time::Duration;
 use super::acked_writes::{AckedWrites, ExpectedValue};
 use super::applied_writes::AppliedWrites;
 use super::journal::Journal;
-use crate::AckedWritesExt as _;
 use cachebench_model::plan::CountingKey;
-use cachebench_traffic::AccessTimesExt as _;
 use cachebench_traffic::survival::last_access::AccessTimes;
 
 /// The accesses and the expected value of every key. A field is `None` if the run does not need its data.
@@ -126,9 +124,8 @@ impl KeyHistory {
     }
 }
 
-#[easy_ext::ext(KeyHistoryExt)]
-pub impl KeyHistory {
-    fn journal(&mut self) -> Option<&mut Journal> {
+impl KeyHistory {
+    pub fn journal(&mut self) -> Option<&mut Journal> {
         self.acked_writes.as_mut()?.journal.as_mut()
     }
 }

@@ -4,13 +4,11 @@
 use foldhash::HashMap;
 
 use super::optimum::Optimum;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Effect, Load, Operation, RecordedTrace};
 use cachebench_model::recording::records::{Census, Drawn};
 use cachebench_model::stats::format;
 use cachebench_traces::Traces;
 use cachebench_traffic as traffic;
-use cachebench_traffic::RegeneratedRequestsExt as _;
 use cachebench_traffic::key_frequency::key_frequencies;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::requested_keys::RegeneratedRequests;

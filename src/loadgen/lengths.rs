@@ -12,7 +12,6 @@ use tokio::time::timeout;
 use super::bulk::{Answer, PipelinedConnection};
 use super::error::LoadError;
 use super::server_address::{Access, LoginCommand};
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Argument, ArgumentPart, Effect, KeySpace, Operation};
 use cachebench_model::recording::peaks::Lengths;
 use cachebench_support::threads::runtime;

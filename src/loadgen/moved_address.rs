@@ -8,7 +8,6 @@ use cachebench_support::threads::locked;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::AccessWireExt as _;
 use super::connect::open_unguarded;
 use super::info_fields::InfoFields;
 use super::resp::value::{FromReply as _, Value};

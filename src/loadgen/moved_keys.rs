@@ -4,7 +4,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use crate::Access;
-use crate::MapExt as _;
 use crate::cluster::{Map, Router};
 use cachebench_model::plan::{ClusterAction, Event, KeySpace, Plan};
 use cachebench_traffic::KeyNames;

@@ -1,7 +1,6 @@
 //! Gives a phase its optimal hit ratio: the best that a cache of the same size could have reached, or none if that is not known.
 
 use super::key_statistics::FORESEEN_MAX;
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Plan, TraceFormat};

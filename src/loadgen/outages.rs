@@ -482,7 +482,6 @@ impl OutageWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::MapExt as _;
     use crate::cluster::Map;
     use crate::server_address::Peer;
     use KeyAccess::{Read, ReplicaRead, Write};

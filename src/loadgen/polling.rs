@@ -6,7 +6,6 @@
 use std::thread::available_parallelism;
 
 use super::server_address::Access;
-use crate::PeerExt as _;
 use cachebench_support::system::CpuQuota;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -261,11 +261,10 @@ impl Schedule {
     }
 }
 
-#[easy_ext::ext(ScheduleExt)]
-pub impl Schedule {
+impl Schedule {
     /// Creates the schedule of worker `worker` of `workers` for a phase that starts at `began_ns`. All workers need the
     /// same random `stream`.
-    fn of_load(load: &Load, stream: Stream, began_ns: u64, worker: u64, workers: u64) -> Self {
+    pub fn of_load(load: &Load, stream: Stream, began_ns: u64, worker: u64, workers: u64) -> Self {
         let count = load.until.count();
         let open = |arrivals| {
             let cursor = Cursor::new(arrivals, began_ns);

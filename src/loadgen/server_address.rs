@@ -3,13 +3,14 @@
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use super::allowance::Allowance;
 use super::cluster::{Library, Map};
 use super::tls::Connector;
-use crate::MapExt as _;
 use cachebench_model::plan::ReadFrom;
+use cachebench_support::threads::locked;
 use cachebench_traffic::phase::encode::append_command;
 
 /// The address of a server: a TCP address, a host name or a Unix socket.
@@ -65,10 +66,9 @@ impl Peer {
     }
 }
 
-#[easy_ext::ext(PeerExt)]
-pub impl Peer {
+impl Peer {
     /// Whether the server is on this machine. For a host name, that is known after the first connection.
-    fn is_local(&self) -> bool {
+    pub fn is_local(&self) -> bool {
         match self {
             Self::Unix(_) => true,
             Self::Tcp(address) => address.ip().is_loopback(),
@@ -79,7 +79,7 @@ pub impl Peer {
     }
 
     /// Returns the address at which the last connection was opened, if this is a host name.
-    fn last_address(&self) -> Option<SocketAddr> {
+    pub fn last_address(&self) -> Option<SocketAddr> {
         match self {
             Self::Named { host, port } => super::name_lookup::last_address(host, *port),
             Self::Tcp(_) | Self::Unix(_) => None,
@@ -140,6 +140,12 @@ impl fmt::Debug for LoginCommand {
     }
 }
 
+/// Knows the allowances of the nodes of one target.
+pub trait Allowances: Send + Sync {
+    /// Returns none if `peer` is no node of the target.
+    fn of(&self, peer: &Peer) -> Option<Arc<Allowance>>;
+}
+
 /// The address of a server, with the TLS, login and cluster settings for connections to it.
 #[derive(Debug, Clone)]
 pub struct Access {
@@ -159,6 +165,9 @@ pub struct Access {
     pub read_from: ReadFrom,
     /// The client library that sends the requests; `None` for the load generator's own clients.
     pub library: Option<Arc<Library>>,
+    /// The allowances that connections spend while a run protects the keys of others. All copies share them, also those that were made
+    /// before [`Self::enforce`].
+    pub allowances: Arc<Mutex<Option<Weak<dyn Allowances>>>>,
 }
 
 impl Access {
@@ -200,7 +209,22 @@ impl Access {
             cluster: None,
             read_from: ReadFrom::Masters,
             library: None,
+            allowances: Arc::default(),
         }
+    }
+
+    /// Makes new connections to the nodes of `target` spend their allowances, until it is dropped.
+    pub fn enforce(&self, target: Weak<dyn Allowances>) {
+        *locked(&self.allowances) = Some(target);
+    }
+
+    /// A connection to a cluster has no allowance, but each of its connections to a node.
+    pub(crate) fn allowance(&self) -> Option<Arc<Allowance>> {
+        if self.cluster.is_some() || self.library.is_some() {
+            return None;
+        }
+        let target = locked(&self.allowances).as_ref()?.upgrade()?;
+        target.of(&self.peer)
     }
 
     /// Marks the server as started by cachebench, so that a refused connection means that it has ended.
@@ -213,10 +237,9 @@ impl Access {
     }
 }
 
-#[easy_ext::ext(AccessExt)]
-pub impl Access {
+impl Access {
     /// Returns the settings for connections to only the node `peer`.
-    fn at(&self, peer: Peer) -> Access {
+    pub fn at(&self, peer: Peer) -> Access {
         Access {
             peer,
             ..self.alone()
@@ -224,22 +247,22 @@ pub impl Access {
     }
 
     /// Whether the server is a Redis Cluster. Sharded servers and a master with replicas have a map in `cluster`, too.
-    fn is_cluster(&self) -> bool {
+    pub fn is_cluster(&self) -> bool {
         self.cluster.as_ref().is_some_and(|map| map.is_cluster())
     }
 
     /// Returns the current master, if this is one master with replicas.
-    fn master(&self) -> Option<Peer> {
+    pub fn master(&self) -> Option<Peer> {
         self.cluster.as_ref()?.master()
     }
 
     /// Returns the address of the Sentinels that name the master.
-    fn sentinels(&self) -> Option<&str> {
+    pub fn sentinels(&self) -> Option<&str> {
         self.cluster.as_ref()?.sentinels()
     }
 
     /// Whether both lead to the same server, or to the master that the same Sentinels name.
-    fn is_same_target(&self, other: &Self) -> bool {
+    pub fn is_same_target(&self, other: &Self) -> bool {
         self.peer == other.peer
             || self.sentinels().is_some() && self.sentinels() == other.sentinels()
     }

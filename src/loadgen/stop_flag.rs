@@ -48,10 +48,9 @@ impl StopFlag {
     }
 }
 
-#[easy_ext::ext(StopFlagExt)]
-pub impl StopFlag {
+impl StopFlag {
     /// A clone that also counts as set once `limit` has passed, if there is one.
-    fn with_time_limit(&self, limit: Option<Duration>) -> Self {
+    pub fn with_time_limit(&self, limit: Option<Duration>) -> Self {
         Self {
             deadline: limit.and_then(|limit| Instant::now().checked_add(limit)),
             ..self.clone()
@@ -59,7 +58,7 @@ pub impl StopFlag {
     }
 
     /// A clone on which [`Self::end_run`] does not affect this flag.
-    fn for_one_run(&self) -> Self {
+    pub fn for_one_run(&self) -> Self {
         Self {
             has_ended: Arc::default(),
             ..self.clone()
@@ -67,12 +66,12 @@ pub impl StopFlag {
     }
 
     /// Stops the run for a reason of its own, which the caller keeps.
-    fn end_run(&self) {
+    pub fn end_run(&self) {
         self.has_ended.store(true, Ordering::Relaxed);
     }
 
     /// Whether [`Self::end_run`] was called.
-    fn has_run_ended(&self) -> bool {
+    pub fn has_run_ended(&self) -> bool {
         self.has_ended.load(Ordering::Relaxed)
     }
 }

@@ -137,10 +137,9 @@ impl Timeline {
     }
 }
 
-#[easy_ext::ext(IntervalExt)]
-pub impl Interval {
+impl Interval {
     /// Adds the latencies of the interval to `histogram`, accurate to 3 %.
-    fn add_latencies_to(&self, histogram: &mut hdrhistogram::Histogram<u64>) {
+    pub fn add_latencies_to(&self, histogram: &mut hdrhistogram::Histogram<u64>) {
         for (bucket, times) in &self.latencies {
             histogram.saturating_record_n(middle(*bucket), u64::from(*times));
         }

@@ -1,7 +1,5 @@
 //! Decides how the bytes of hits and misses are counted, from which the byte miss ratio follows.
 
-use cachebench_model::OperationExt as _;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::{NewEachWrite, Operation, SizeDistribution, TraceFormat, Values};
 use cachebench_traffic::phase::own_data::OwnData;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;

@@ -11,9 +11,8 @@ const MARKS: [(Wire, &[u8]); 4] = [
     (Wire::MemcachedBinary, b"memcached binary"),
 ];
 
-#[easy_ext::ext(AccessWireExt)]
-pub impl Access {
-    fn wire(&self) -> Wire {
+impl Access {
+    pub fn wire(&self) -> Wire {
         let first = self.login_commands.first();
         let is_first = |mark: &[u8]| first.is_some_and(|first| first.command == mark);
         let found = MARKS.iter().find(|(_, mark)| is_first(mark));
@@ -21,7 +20,7 @@ pub impl Access {
     }
 
     /// Of the login commands of RESP, a connection to memcached uses only the user and the password in AUTH.
-    fn with_wire(mut self, wire: Wire) -> Self {
+    pub fn with_wire(mut self, wire: Wire) -> Self {
         if let Some((_, mark)) = MARKS.iter().find(|(known, _)| *known == wire) {
             let mark = LoginCommand {
                 command: mark.to_vec(),

@@ -27,13 +27,9 @@ use super::socket_counters;
 use super::stalls::StallWatch;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
-use crate::AccessWireExt as _;
-use crate::KeyHistoryExt as _;
-use cachebench_model::OperationExt as _;
 use cachebench_model::limits;
 use cachebench_model::recording::outages::Symptom;
 use cachebench_support::system::sleep_precisely;
-use cachebench_traffic::EncoderExt as _;
 use cachebench_traffic::phase::phase_traffic::Source;
 
 /// Size in bytes of the buffer for received data, which all connections of a worker share.

@@ -1,9 +1,7 @@
 //! Finds the keys that a repetition may have written by generating its requests again, so that only these must be deleted.
 
 use crate::key_numbers::KeyNumbers;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{KeyChoice, KeyDistribution, Load, Operation};
-use cachebench_traffic::RegeneratedRequestsExt as _;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 

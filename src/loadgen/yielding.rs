@@ -4,7 +4,6 @@
 //! then waits for a whole time slice, and these milliseconds count as its latency. Yielding on every poll would prevent that too, but on
 //! a busy machine it gives the core to other programs, so that requests are sent late.
 
-use crate::PeerExt as _;
 use crate::server_address::Peer;
 
 /// A local server that is not waiting for a CPU core answers a simple command well within this time.

@@ -2,7 +2,6 @@
 
 use std::thread::available_parallelism;
 
-use crate::MachineExt as _;
 use crate::recording::records::Machine;
 use cachebench_support::system;
 

@@ -17,12 +17,3 @@ pub mod trace_profile;
 pub mod usage;
 
 pub use eviction::kind::{Family, PolicyKind};
-
-pub use command_table::lookup::OperationLookupExt;
-pub use plan::SurvivalExt;
-pub use plan::keys::{GeneratedValuesExt, ValuesExt};
-pub use plan::operation::{ArgumentPartExt, OperationExt};
-pub use plan::question::DirectiveExt;
-pub use plan::target::ClockKindExt;
-pub use recording::records::{ClusterLoadExt, MachineExt, ReadsExt, SampleExt};
-pub use server_memory::ServerMemoryExt;

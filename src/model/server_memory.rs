@@ -191,25 +191,21 @@ impl ServerMemory {
     }
 }
 
-#[easy_ext::ext(ServerMemoryExt)]
-pub impl ServerMemory
-where
-    Self: Sized,
-{
+impl ServerMemory {
     /// Returns the names of all servers that users can write.
-    fn names() -> Vec<&'static str> {
+    pub fn names() -> Vec<&'static str> {
         let real = Model::ALL.iter().map(|model| model.name());
         [Self::Embedded.name()].into_iter().chain(real).collect()
     }
 
     /// Returns the server with this name.
-    fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         let is_embedded = name == Self::Embedded.name();
         (Model::named(name).map(Self::of_model)).or(is_embedded.then_some(Self::Embedded))
     }
 
     /// Returns the model of the newest real server that this one stands for, or `None` for the embedded server.
-    fn model(self) -> Option<Model> {
+    pub fn model(self) -> Option<Model> {
         match self {
             Self::Embedded => None,
             Self::Redis70 => Some(Model::Redis70),
@@ -220,20 +216,20 @@ where
     }
 
     /// Returns the memory in bytes that cluster mode adds to so many `masters` together.
-    fn cluster_bytes(self, masters: u64) -> u64 {
+    pub fn cluster_bytes(self, masters: u64) -> u64 {
         self.model().map_or(0, |model| {
             masters * model.cluster_bytes() + u64::from(model != Model::Redis70) * SLOT_TABLES_BYTES
         })
     }
 
     /// Returns the memory in bytes of an idle client, and that of a busy one apart from its values.
-    fn client_bytes(self) -> [u64; 2] {
+    pub fn client_bytes(self) -> [u64; 2] {
         let idle = self.without_keys_bytes(1) - self.without_keys_bytes(0);
         [idle, idle + REPLY_BUFFER_BYTES]
     }
 
     /// Like [`without_keys_bytes`](Self::without_keys_bytes), for a server that gets only the commands of a run.
-    fn empty_bytes_in_run(self, clients: u64) -> u64 {
+    pub fn empty_bytes_in_run(self, clients: u64) -> u64 {
         (self.model()).map_or(self.without_keys_bytes(clients), |model| {
             model.empty_bytes(clients, COMMANDS_OF_RUN)
         })
@@ -241,7 +237,7 @@ where
 
     /// Returns the memory in bytes that a server needs besides [`without_keys_bytes`](Self::without_keys_bytes) if a workload sends
     /// this many different `commands`, and not only GET and SET.
-    fn bytes_for_commands(self, commands: u64) -> u64 {
+    pub fn bytes_for_commands(self, commands: u64) -> u64 {
         let further = |model: Model| {
             model.empty_bytes(0, commands.saturating_sub(2)) - model.empty_bytes(0, 0)
         };

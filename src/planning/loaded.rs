@@ -8,7 +8,6 @@ use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format::percent;
-use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::fit::described::Described;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources, server_kind};

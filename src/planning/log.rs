@@ -15,7 +15,6 @@ use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_traces::reactions::{Reactions, Sample};
-use cachebench_traces::trace::TraceExt as _;
 use cachebench_traces::trace::recorded::Header;
 
 /// The patterns are found in at most so many names.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use embedded_server::text::glob;
 
-use cachebench_sizing::KeyGrowthExt as _;
 use cachebench_sizing::fit::evidence::PatternOptions;
 use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::sample::capture::{Capture, largest};

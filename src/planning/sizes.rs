@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::patterns::{Groups, matcher};
-use cachebench_model::ValuesExt as _;
 use cachebench_model::plan::{Plan, TraceFormat, Ttl};
 use cachebench_sizing::fit::evidence::Unshown;
 use cachebench_sizing::sample::capture::Capture;

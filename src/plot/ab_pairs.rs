@@ -11,8 +11,6 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use cachebench_model::stats::format;
-use cachebench_verdicts::FindingExt as _;
-use cachebench_verdicts::SampleExt as _;
 use cachebench_verdicts::gate::ab::{AbMetric, Finding, Sample, Samples};
 use cachebench_verdicts::gate::ab_decision::Verdict;
 use cachebench_verdicts::gate::{AbResult, Contested};

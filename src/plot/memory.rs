@@ -5,7 +5,6 @@ use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, PeriodsFn, Range, Row, Subject, between};
 use super::timeline::row;
-use cachebench_model::SampleExt as _;
 use cachebench_model::recording::records::{Recording, Repetition, Sample, VariantRecord};
 use cachebench_model::stats::format;
 

@@ -18,7 +18,6 @@ use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, time_axis};
 use super::time_scale::TimeScale;
-use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::SLOTS;
 use cachebench_model::recording::packed_columns::unpack_numbers;
 use cachebench_model::recording::records::{

@@ -8,13 +8,11 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use super::variant_rows::VariantRows;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
 use cachebench_model::stats::{format, welch};
-use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::gate::ab::AbMetric;
 
 /// Confidence level of the intervals around the differences.

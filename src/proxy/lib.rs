@@ -39,7 +39,6 @@ use cachebench_loadgen::tls::Connector;
 use cachebench_loadgen::{Access, LoadError};
 use cachebench_model::plan::{Address, Endpoint, Timeouts, Tls};
 use cachebench_support::threads::local_runtime;
-use cachebench_targets::InfoExt as _;
 use cachebench_targets::{TargetError, external};
 use cachebench_traces::key_pattern::starts::constant_starts;
 use cachebench_traces::trace::recorded::Header;

@@ -5,7 +5,6 @@ use std::io::Cursor;
 
 use super::keyed_hash::{KeyedHash, integer, smallest_like};
 use super::trace_of;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::key_pattern::patterns;
 use cachebench_traces::trace::recorded::write::{Block, Packer, Word};
 use cachebench_traces::trace::recorded::{Context, Header};
@@ -14,7 +13,7 @@ use cachebench_traffic::slot;
 
 /// The words of each command, and the kind and size of its reply.
 fn read(file: Vec<u8>) -> Vec<(Vec<Vec<u8>>, String)> {
-    let mut trace = Trace::of_format("t", Cursor::new(file), &Format::Monitor).unwrap();
+    let mut trace = Trace::new("t", Cursor::new(file), &Format::Monitor).unwrap();
     let mut all = Vec::new();
     while let Some((request, exchange)) = trace.next_exchange().unwrap() {
         let Action::Command(words) = request.action else {
@@ -194,7 +193,7 @@ fn a_command_beyond_the_limit_is_refused_before_it_takes_memory() {
         Word::Size(u32::MAX).append_to(&mut encoded);
         encoded
     });
-    let mut trace = Trace::of_format("t", Cursor::new(file), &Format::Monitor).unwrap();
+    let mut trace = Trace::new("t", Cursor::new(file), &Format::Monitor).unwrap();
     let error = trace.next().unwrap_err().to_string();
     assert!(error.contains("damaged"), "{error}");
 }

@@ -2,7 +2,6 @@
 //! node, the redirections, and the hash slot with the most requests. Sharded servers and a master with replicas count as nodes, too.
 
 use super::document::{Cell, Column, MISSING, Section, TableOf, either};
-use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::{

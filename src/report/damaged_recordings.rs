@@ -8,16 +8,14 @@ use hdrhistogram::Histogram;
 use serde_json::{Number, Value};
 
 use super::comparison::ComparisonFigures;
-use super::gate::{GateFigures, junit, markdown};
-use super::released::Parts;
+use super::gate::{Basis, Explained, junit, markdown};
 use super::trend::{Question, TrendFigures};
 use super::{Figures, comparison, html, text, trend};
-use crate::ComparisonFiguresExt as _;
-use crate::FiguresExt as _;
 use cachebench_model::plan::{Measure, Metric};
 use cachebench_model::recording::records::{Latency, Recording};
 use cachebench_plot as plot;
 use cachebench_stored::recording::StoredRecording;
+use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::exact;
 
 const RECORDINGS: [&str; 2] = [
@@ -96,12 +94,13 @@ fn read_everything(recording: &Recording, whole: &Recording) {
         let figures = ComparisonFigures::new(&both);
         assert!(!comparison::text::summary(&figures, 80).is_empty());
         comparison::overlays(&both, &[]);
-        let figures = GateFigures::of(&Parts {
-            recording: Some(&other.into()),
-            baseline: Some(&first.into()),
-            exact: &exact::decide(first, other, &[]),
-            ..Parts::default()
-        });
+        let results = Results {
+            recording: Some(other),
+            baseline: Some(first),
+            figures: &exact::compare(first, other, &[]),
+            ..Results::default()
+        };
+        let figures = Explained::of(&results, &Basis::default()).figures;
         assert!(!markdown::summary(&figures).is_empty());
         junit::report(&figures, true).unwrap();
         let question = Question {

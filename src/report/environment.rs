@@ -2,7 +2,6 @@
 
 use super::document::{Block, Section, Text, Tone, literal, time};
 use super::parts;
-use cachebench_model::MachineExt as _;
 use cachebench_model::recording::records::{Machine, Recording, Server};
 use cachebench_model::stats::format;
 use cachebench_stored::plan::frozen;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
 use cachebench_model::plan::{Better, Plan, Unit};
 use cachebench_model::recording::metric::Selector;

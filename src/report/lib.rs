@@ -48,7 +48,6 @@ pub mod plot_files;
 pub mod policy_names;
 mod pubsub;
 mod reactions;
-pub mod released;
 pub mod replayed_log;
 mod replies;
 mod sampled_lru;
@@ -70,19 +69,14 @@ mod verified_values;
 mod warnings;
 pub mod whose_bytes;
 
-pub use comparison::ComparisonFiguresExt;
-pub use comparison::sections::ComparisonFiguresSectionsExt;
-pub use gate::sections::GateFiguresExt;
-pub use simulation::SimulationExt;
 pub use stalls::stalls_text;
-pub use summary::FiguresExt;
 
 use std::path::{Path, PathBuf};
 
 use self::document::{Document, Notice, Section, Text, Tone, detail};
 use self::plot_files::Pngs;
 use cachebench_files::own_files::finish_report;
-use cachebench_files::tables::write_tables_with_progress;
+use cachebench_files::tables::write_tables;
 use cachebench_files::write::WriteError;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{FigureKind, Outcome, Recording};
@@ -263,7 +257,7 @@ pub fn write_with_progress(
     pngs: Pngs,
     progress: &mut dyn FnMut(f64),
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let mut files = write_tables_with_progress(recording, folder, progress)?;
+    let mut files = write_tables(recording, folder, progress)?;
     let plots = layout::plots(recording, &headline::of(recording));
     for plot in &plots {
         files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);

@@ -8,7 +8,6 @@ use serde::Serialize;
 use super::figures::Figures;
 use super::node_latency::NodeLatency;
 use super::stalls::PhaseStalls;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector, phase_names};

@@ -3,7 +3,7 @@
 use super::document::terminal::join;
 use super::document::{Block, Document, Notice, RowStyle, Section, TableOf, Tone, detail, prose};
 use super::needed_sizes;
-use super::simulation::{CacheResult, RangedCache};
+use super::simulation::CacheResult;
 use cachebench_model::plan::Capacity;
 use cachebench_model::stats::format;
 use cachebench_plot::Plot;
@@ -96,7 +96,7 @@ impl<'a> Prediction<'a> {
             .any(|size| hits(*size).ne(hits(Capacity::Bytes(u64::MAX))))
     }
 
-    pub fn results(&self) -> Vec<RangedCache> {
+    pub fn results(&self) -> Vec<CacheResult> {
         self.caches()
             .iter()
             .map(|cache| cache.result(self.outlook.reads))
@@ -519,7 +519,7 @@ impl<'a> Cache<'a> {
             .map_or(f64::NEG_INFINITY, |hit_ratio| hit_ratio.value)
     }
 
-    fn result(&self, reads: u64) -> RangedCache {
+    fn result(&self, reads: u64) -> CacheResult {
         let miss_ratio = self
             .hit_ratio
             .map_or(f64::NAN, |hit_ratio| 1.0 - hit_ratio.value);
@@ -528,14 +528,12 @@ impl<'a> Cache<'a> {
             Capacity::Bytes(bytes) => (None, Some(bytes)),
             Capacity::AsConfigured => (None, None),
         };
-        RangedCache {
-            result: CacheResult {
-                capacity_keys,
-                capacity_bytes,
-                policy: self.policy.to_owned(),
-                misses: (miss_ratio * reads as f64).round() as u64,
-                miss_ratio,
-            },
+        CacheResult {
+            capacity_keys,
+            capacity_bytes,
+            policy: self.policy.to_owned(),
+            misses: (miss_ratio * reads as f64).round() as u64,
+            miss_ratio,
             hit_ratio_low: self.hit_ratio.map(|hit_ratio| hit_ratio.low),
             hit_ratio_high: self.hit_ratio.map(|hit_ratio| hit_ratio.high),
         }
@@ -544,7 +542,7 @@ impl<'a> Cache<'a> {
     fn size_name(&self) -> String {
         match self.size {
             Capacity::AsConfigured => "unlimited memory".to_owned(),
-            Capacity::Keys(_) | Capacity::Bytes(_) => self.result(0).result.size(),
+            Capacity::Keys(_) | Capacity::Bytes(_) => self.result(0).size(),
         }
     }
 
@@ -679,7 +677,7 @@ mod tests {
         );
         assert!(answer(&outlook, Some(0.8)).contains(", or 70 MiB with LRU"));
         let results = Prediction::new(&outlook, vec![Capacity::Keys(75_000)], None).results();
-        assert_eq!(results[0].result.misses, 150);
+        assert_eq!(results[0].misses, 150);
     }
 
     #[test]

@@ -1,32 +1,59 @@
 //! The results of simulated caches as a table and as JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::document::{Document, Notice, Section, TableOf, detail, prose, terminal};
+use super::document::{Document, Notice, Section, TableOf, detail, prose};
 use super::figures::ExpectationFigures;
+use super::metric_values::{self, MetricsByVariant};
 use cachebench_model::recording::records::{Reads, Recording, VariantRecord};
+use cachebench_model::recording::steady_state::SteadyState;
 use cachebench_model::recording::warm_start::HitRange;
 use cachebench_model::stats::format;
+use cachebench_sizing::predict::outlook::Observation;
 use cachebench_support::words;
+use cachebench_traces::usage::table::KeyTable;
+use cachebench_verdicts::findings::Finding;
 use cachebench_verdicts::findings::phases::measured;
 
+/// The version of the data model of the JSON output.
+pub const SCHEMA: &str = "cachebench.simulation/1";
+
 /// The misses of simulated caches.
-#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct Simulation {
-    /// Number of reads that each cache received.
+    /// `cachebench.simulation/1`.
+    pub schema: &'static str,
+    /// The result of the simulation in two or three sentences.
+    pub answer: String,
+    /// What the answer rests on. The first finding answers the question; empty for a capture.
+    pub findings: Vec<Finding>,
+    /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_note: Option<&'static str>,
+    /// Number of reads that each cache received, without those of a warm-up.
     pub requests: u64,
     /// The results of the simulated caches, one for each size and policy.
     pub caches: Vec<CacheResult>,
+    /// For the label of each variant, its metrics by their names in expectations, such as `day.peak_misses`; empty for a capture.
+    pub metrics: MetricsByVariant,
     /// The results of the workload's expectations, one per expectation and variant.
     pub expectations: Vec<ExpectationFigures>,
     /// Sentences that say how the results may differ from those of a server.
     pub warnings: Vec<String>,
     /// The paths of the written files.
     pub files: Vec<String>,
+    /// The table by key pattern of each trace or log of MONITOR that was simulated.
+    pub key_patterns: Vec<KeyTable>,
+    /// What `capture --watch` has observed; absent for other sources.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watch: Option<Observation>,
+    /// For the label of each variant, its warm cache; absent unless that was asked for, or a variant was not warm.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub steady_state: BTreeMap<String, SteadyState>,
 }
 
 /// The result of one simulated cache.
@@ -40,17 +67,9 @@ pub struct CacheResult {
     pub policy: String,
     /// Number of reads of keys that were not in the cache.
     pub misses: u64,
-    /// `misses` divided by the number of reads, from 0 to 1. Without reads there is no ratio: it is null in JSON, and NaN in Rust.
+    /// `misses` divided by the number of reads, from 0 to 1. Without reads there is no ratio: it is null.
     #[schemars(with = "Option<f64>")]
     pub miss_ratio: f64,
-}
-
-/// The result of one simulated cache.
-#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-#[schemars(rename = "CacheResult")]
-pub struct RangedCache {
-    #[serde(flatten)]
-    pub result: CacheResult,
     /// The lowest hit ratio that the input allows for this cache, from 0 to 1; null if no range is known.
     pub hit_ratio_low: Option<f64>,
     /// The highest hit ratio that the input allows for this cache, from 0 to 1; null if no range is known.
@@ -58,22 +77,28 @@ pub struct RangedCache {
 }
 
 impl Simulation {
-    /// Formats a table with a row for each cache, in lines of at most `columns` characters.
-    #[must_use]
-    pub fn text(&self, columns: usize) -> String {
-        terminal::render(&self.describe("", None, &[], &[]), columns)
-    }
-}
-
-#[easy_ext::ext(SimulationExt)]
-pub impl Simulation {
     /// Returns the results in `recording`, which was written to `files`.
-    fn new(recording: &Recording, files: &[PathBuf]) -> Self {
+    pub fn new(recording: &Recording, files: &[PathBuf], key_patterns: Vec<KeyTable>) -> Self {
+        let headline = super::headline::of(recording);
         let reads = recording
             .variants
             .first()
             .map(|variant| variant.reads_in(counted(recording)));
         Self {
+            schema: SCHEMA,
+            answer: headline.text(),
+            findings: headline.findings,
+            memory_note: super::whose_bytes::note(recording),
+            metrics: metric_values::by_variant(recording),
+            key_patterns,
+            watch: None,
+            steady_state: recording
+                .variants
+                .iter()
+                .filter_map(|variant| {
+                    Some((variant.label.clone(), variant.steady_state()?.1.clone()))
+                })
+                .collect(),
             requests: reads.map_or(0, |reads| reads.hits + reads.misses),
             caches: recording
                 .variants
@@ -89,20 +114,13 @@ pub impl Simulation {
         }
     }
 
-    /// `ranged` has the same caches with their ranges, and `variants` their labels. Both may be empty.
-    fn describe(
-        &self,
-        answer: &str,
-        memory_note: Option<&str>,
-        ranged: &[RangedCache],
-        variants: &[VariantRecord],
-    ) -> Document {
+    /// Describes a table with a row for each cache. `variants` has their labels.
+    pub fn describe(&self, variants: &[VariantRecord]) -> Document {
         let different = BTreeSet::from_iter(
             self.caches
                 .iter()
                 .map(|cache| (cache.size(), &cache.policy)),
         );
-        let range = |index: usize| ranged.get(index).and_then(RangedCache::range);
         let table = TableOf::new(Vec::from_iter(self.caches.iter().enumerate()))
             .column_if(different.len() < variants.len(), "variant", |(index, _)| {
                 variants[*index].label.clone()
@@ -111,17 +129,16 @@ pub impl Simulation {
             .column("policy", |(_, cache)| cache.policy.clone())
             .column("requests", |_| self.requests)
             .column("misses", |(_, cache)| cache.misses)
+            .column_if(self.requests > 0, "hit ratio", |(_, cache)| {
+                format::percent(1.0 - cache.miss_ratio)
+            })
             .column_if(
-                !answer.is_empty() && self.requests > 0,
-                "hit ratio",
-                |(_, cache)| format::percent(1.0 - cache.miss_ratio),
-            )
-            .column_if(
-                (0..ranged.len())
-                    .filter_map(range)
+                self.caches
+                    .iter()
+                    .filter_map(CacheResult::range)
                     .any(|range| range.low < range.high),
                 "possible",
-                |(index, _)| range(*index).map(HitRange::text).unwrap_or_default(),
+                |(_, cache)| cache.range().map(HitRange::text).unwrap_or_default(),
             )
             .column("miss ratio", |(_, cache)| match cache.miss_ratio.is_nan() {
                 true => "no reads".to_owned(),
@@ -129,11 +146,11 @@ pub impl Simulation {
             });
         Document {
             title: detail("Simulated caches"),
-            answer: prose(answer),
+            answer: prose(&self.answer),
             sections: vec![
                 Section::notices(self.warnings.iter().map(Notice::warning)),
                 Section::default().with(table),
-                Section::default().noted(memory_note),
+                Section::default().noted(self.memory_note),
             ],
             ..Document::default()
         }
@@ -149,39 +166,26 @@ fn counted(recording: &Recording) -> impl Fn(&str) -> bool {
     move |name: &str| !has_reads || phases.iter().any(|phase| phase.name == name)
 }
 
-impl RangedCache {
-    pub fn all(recording: &Recording) -> Vec<Self> {
-        let of = |variant: &VariantRecord| {
-            let result = CacheResult::of(recording, variant);
-            let range = variant
-                .hit_ranges(counted(recording))
-                .map(|ranges| ranges.whole);
-            // A log that begins on an empty server leaves nothing open.
-            let is_log = recording.plan.loads().all(|load| load.reacts());
-            let exact = Some(1.0 - result.miss_ratio).filter(|ratio| is_log && !ratio.is_nan());
-            Self {
-                result,
-                hit_ratio_low: range.map(|range| range.low).or(exact),
-                hit_ratio_high: range.map(|range| range.high).or(exact),
-            }
-        };
-        recording.variants.iter().map(of).collect()
-    }
-
+impl CacheResult {
     fn range(&self) -> Option<HitRange> {
         Some(HitRange {
             low: self.hit_ratio_low?,
             high: self.hit_ratio_high?,
         })
     }
-}
 
-impl CacheResult {
     fn of(recording: &Recording, variant: &VariantRecord) -> Self {
         let Reads { hits, misses } = variant.reads_in(counted(recording));
         let repetition = variant.repetitions.first();
         let mut directives = variant.directives.iter().chain(&recording.plan.directives);
         let policy = directives.find(|one| one.name == "maxmemory-policy");
+        let miss_ratio = misses as f64 / (hits + misses) as f64;
+        let range = variant
+            .hit_ranges(counted(recording))
+            .map(|ranges| ranges.whole);
+        // A log that begins on an empty server leaves nothing open.
+        let is_log = recording.plan.loads().all(|load| load.reacts());
+        let exact = Some(1.0 - miss_ratio).filter(|ratio| is_log && !ratio.is_nan());
         Self {
             capacity_keys: repetition.and_then(|one| one.capacity_keys),
             capacity_bytes: repetition
@@ -189,7 +193,9 @@ impl CacheResult {
                 .filter(|bytes| *bytes > 0),
             policy: policy.map_or("noeviction", |one| &one.value).to_owned(),
             misses,
-            miss_ratio: misses as f64 / (hits + misses) as f64,
+            miss_ratio,
+            hit_ratio_low: range.map(|range| range.low).or(exact),
+            hit_ratio_high: range.map(|range| range.high).or(exact),
         }
     }
 

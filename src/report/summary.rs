@@ -4,10 +4,9 @@ use super::figures::{Figures, SCHEMA, variants_of};
 use super::{expectations, headline};
 use cachebench_model::recording::records::{Recording, Server};
 
-#[easy_ext::ext(FiguresExt)]
-pub impl Figures {
+impl Figures {
     /// Computes all numbers that a report about `recording` shows.
-    fn new(recording: &Recording) -> Self {
+    pub fn new(recording: &Recording) -> Self {
         let variants = variants_of(recording);
         Self {
             schema: SCHEMA.to_owned(),

@@ -1,7 +1,6 @@
 //! Tests that reports are complete, fit the width of the terminal, and escape all text from the recording.
 
 use super::{Figures, html, text};
-use crate::FiguresExt as _;
 use cachebench_model::recording::fixture;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_plot as plot;

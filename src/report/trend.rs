@@ -296,6 +296,7 @@ pub struct Question<'a, M = Metric> {
     pub variant: usize,
 }
 
+#[cfg(test)]
 impl TrendFigures {
     /// The figures of [`History::of`].
     #[must_use]
@@ -309,13 +310,12 @@ impl TrendFigures {
     }
 
     /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
-    ///
-    /// # Errors
-    /// When the plot cannot be drawn, which would be a bug.
     pub(crate) fn plot(&self) -> Option<Svg> {
         self.plot_with(&[], Marks::default())
     }
+}
 
+impl TrendFigures {
     /// Names each run by its commit, or else by its folder.
     fn plot_with(&self, commits: &[Provenance], marks: Marks<'_>) -> Option<Svg> {
         let names = self.points.iter().enumerate().map(|(index, point)| {

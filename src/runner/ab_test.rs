@@ -24,10 +24,10 @@ pub use self::whole::{Runner, Whole};
 use super::{NoObserver, RunError, StopFlag};
 use cachebench_model::plan::Plan;
 use cachebench_traces::Traces;
+use cachebench_verdicts::gate::AbResult;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab::{Judgement, Rules};
 use cachebench_verdicts::gate::ab_decision::Decision;
-use cachebench_verdicts::gate::{AbResult, Contested};
 
 /// The definition of an A/B test: what is compared, and for how long.
 #[derive(Debug, Clone, Copy)]
@@ -67,10 +67,9 @@ impl Default for Timing {
     }
 }
 
-#[easy_ext::ext(TimingExt)]
-pub impl Timing {
+impl Timing {
     /// The durations with which all pairs of a test fit into `limit`, if the servers start quickly.
-    fn within(limit: Duration) -> Self {
+    pub fn within(limit: Duration) -> Self {
         Self {
             pair: limit / 240,
             warm_up: limit / 120,
@@ -101,22 +100,6 @@ pub enum AbProgress<'a> {
     },
     /// The test has evaluated all pairs of measurements so far. It may need more of them.
     Looked(&'a Decision),
-}
-
-/// Runs an A/B test with the default tolerances until there is a decision or the maximum number of pairs is reached. The result
-/// lacks the verdicts on stalls and CPU time, which [`measure`] returns too.
-///
-/// # Errors
-///
-/// When a target is not allowed, cannot be started or fails, or when the user stops the test, before the first pair is
-/// measured. After that, the result is returned and says that the test is incomplete.
-pub fn contest(
-    contest: &AbTest<'_>,
-    observer: &mut dyn FnMut(AbProgress<'_>),
-    interrupt: &StopFlag,
-) -> Result<Contested, RunError> {
-    let observer = &mut |progress: AbProgress<'_>, _: Option<&Judgement>| observer(progress);
-    Ok(measure(contest, &Rules::default(), None, observer, interrupt)?.contested)
 }
 
 /// Is told the progress of an A/B test and, with [`AbProgress::Looked`], the verdicts so far on all metrics.

@@ -6,13 +6,10 @@ use super::repetition::RepetitionState;
 use super::repetition::jobs::job;
 use super::{Event, Run, RunEnd, RunError};
 use cachebench_application::Application;
-use cachebench_application::ApplicationExt as _;
-use cachebench_application::OriginExt as _;
 use cachebench_application::origin::Origin;
 use cachebench_loadgen::{Access, LoadError, PhaseProgress, PhaseResult, silent_servers};
 use cachebench_model::plan::{self, ApplicationAction, ClusterAction, ClusterNode, Load};
 use cachebench_model::recording::warning::Kind;
-use cachebench_targets::ClusterFaultsExt as _;
 use cachebench_targets::{ClusterControl, Control, ServerSwitch, Wait};
 
 /// The node of a distributed cache that events stop.

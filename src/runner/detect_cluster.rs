@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use super::RunError;
 use cachebench_loadgen::StopFlag;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Endpoint, Operation, Plan, Target, TraceFormat};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_targets::detect_cluster::{Topology, topology};

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::key_memory::data_bytes_per_key;
 use cachebench_loadgen::IN_FLIGHT_BYTES;
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Growth;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{

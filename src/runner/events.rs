@@ -1,6 +1,5 @@
 //! Starts events, such as failovers, at their times during a phase. Each event has its own thread.
 
-use cachebench_targets::ClusterFaultsExt as _;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};

@@ -1,6 +1,5 @@
 //! Explains evictions that the writes of a workload do not, and tells if a flood has caused none.
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Directive, Phase, Plan};
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::recording::warning::Warning;

@@ -3,19 +3,15 @@
 //! A run is refused in advance only if it certainly cannot fit, would strand too many pages of a memcached, or if the server hides what
 //! would have to be watched. Every other run is watched, and stopped when its allowance runs out.
 
-use cachebench_targets::CleanUpExt as _;
-use cachebench_targets::GuardExt as _;
 use std::ops::{ControlFlow, Range};
 
 use super::key_names::for_each_replayed_write;
 use super::stranded_pages::{self, WrittenClasses};
 use super::{RunError, key_memory};
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::allowance::Shortage;
 use cachebench_loadgen::memcached::stored_key_bytes;
 use cachebench_loadgen::server_address::Peer;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
     Capacity, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use super::key_names::for_each_replayed_write;
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Growth;
 use cachebench_model::plan::Plan;
 use cachebench_traces::Traces;

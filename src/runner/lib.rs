@@ -42,8 +42,6 @@ mod unplanned_failovers;
 mod warm_up;
 mod warnings;
 
-pub use ab_test::TimingExt;
-
 use cachebench_model::host;
 use cachebench_model::plan::modes::Mode;
 use cachebench_traces::check_traces::{Look, look};
@@ -60,14 +58,12 @@ pub use threads::threads;
 
 use crate::parts::Meeting;
 use cachebench_application::origin::Origin;
-use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{
     Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
 use cachebench_model::recording::warning::{self, Warning};
 use cachebench_targets::{self as targets, Reservation, TargetError};
-use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
 use cachebench_verdicts::gate::expectations;
 use cachebench_workload as workload;

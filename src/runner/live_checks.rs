@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use cachebench_loadgen::lengths::LengthSampler;
-use cachebench_loadgen::{Access, LoadError, PhaseProgress, StopFlag, StopFlagExt as _};
+use cachebench_loadgen::{Access, LoadError, PhaseProgress, StopFlag};
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{PhaseMeasure, Topic};
 use cachebench_model::recording::records::PhaseRecord;

@@ -4,7 +4,6 @@ use cachebench_loadgen::moved_keys::Placement;
 use cachebench_model::plan::{KeySpace, Phase, Plan};
 use cachebench_model::recording::counts::{Lag, Portion};
 use cachebench_model::recording::records::Repetition;
-use cachebench_targets::ReplicaLagExt as _;
 use cachebench_targets::{ReplicaLag, RunningTarget};
 
 pub(super) struct NodeFigures {

@@ -7,7 +7,6 @@ use super::events::MissedEvent;
 use super::old_rate;
 use cachebench_loadgen::by_due_time::ByDueTime;
 use cachebench_loadgen::outages::{Gap, ON_THEIR_WAY_NS};
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{LostReplies, Plan};
 use cachebench_model::recording::outages::{Affected, Outages, ShardOutage, Symptom, Unobserved};
 use cachebench_model::recording::records::{EventRecord, PhaseRecord, Repetition};

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use cachebench_loadgen::written_keys::{is_regenerated, written_keys};
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, Effect, Load, Operation, Plan, Ttl};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};

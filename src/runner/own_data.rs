@@ -1,7 +1,5 @@
 //! Completes a plan with data that it only names: the sizes of values in files, and the names of keys that are in the server.
 
-use cachebench_targets::ExistingKeysExt as _;
-use cachebench_targets::RunningTargetExt as _;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 

@@ -9,7 +9,6 @@ use cachebench_model::recording::records::FigureKind;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
-use cachebench_targets::PagesExt as _;
 use cachebench_targets::memcached::pages::{IdlePages, Pages};
 
 /// More size classes than these are counted instead of named.

@@ -11,7 +11,6 @@ use cachebench_model::recording::records::Repetition;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_targets::Removals;
-use cachebench_targets::RemovalsExt as _;
 
 const AGAIN: &str = "The hit ratio and the survival are too low; run the workload again when nobody else changes the server";
 

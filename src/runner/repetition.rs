@@ -1,11 +1,5 @@
 //! Runs one repetition of a variant: starts the server, runs the phases, and looks up the surviving keys.
 
-use cachebench_targets::CleanUpExt as _;
-use cachebench_targets::CpuTimesExt as _;
-use cachebench_targets::FailoverWatchExt as _;
-use cachebench_targets::InfoSamplerExt as _;
-use cachebench_targets::LocalSocketExt as _;
-use cachebench_targets::RunningTargetExt as _;
 mod afterwards;
 mod checks;
 mod concurrent;
@@ -39,14 +33,11 @@ use super::key_names;
 use super::slot_load::SlotLoad;
 use super::threads::threads_for;
 use super::{Event, Run, RunEnd, RunError, stalls, tell_failure, warnings};
-use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::acked_writes::AckedWrites;
 use cachebench_loadgen::applied_writes::AppliedWrites;
 use cachebench_loadgen::outages::OutageWatch;
 use cachebench_loadgen::written_keys::written_keys;
 use cachebench_loadgen::{KeyHistory, LoadError};
-use cachebench_model::DirectiveExt as _;
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Directive, Load, Operation, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
@@ -275,7 +266,7 @@ impl Run<'_> {
         let map = server.access().cluster.clone();
         let masters = map
             .as_deref()
-            .map_or(1, cachebench_loadgen::MapExt::master_count);
+            .map_or(1, cachebench_loadgen::cluster::Map::master_count);
         let threads = threads_for(self.plan, masters as u64);
         let parts = self.parts.as_ref();
         let outages = OutageWatch::new(origin, map.clone().map(|map| map as _));

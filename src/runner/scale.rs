@@ -1,10 +1,6 @@
 //! Scales a workload to the memory limit of an external server, for `capacity` with `scale: true`.
 
-use cachebench_model::{OperationExt as _, PolicyKind};
-use cachebench_targets::CleanUpExt as _;
-use cachebench_targets::FillExt as _;
-use cachebench_targets::FreeMemoryExt as _;
-use cachebench_targets::RunningTargetExt as _;
+use cachebench_model::PolicyKind;
 use std::time::Duration;
 
 use super::{Observer, RunError, free_memory, key_memory};

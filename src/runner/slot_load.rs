@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::unplanned_failovers::{Observed, UnplannedFailovers};
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::outages::Gap;

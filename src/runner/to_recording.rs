@@ -1,13 +1,11 @@
 //! Converts the measurements of the load generator to the records of a recording.
 
-use cachebench_targets::CpuTimesExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::shown_errors;
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::RedirectCounts;
-use cachebench_loadgen::counters::MeasuredExt as _;
 use cachebench_loadgen::counters::Totals;
 use cachebench_loadgen::counters::{Measured, MeasuredKind};
 use cachebench_loadgen::handshakes::Handshakes;
@@ -22,7 +20,7 @@ use cachebench_model::recording::records::{
 use cachebench_model::stats::per_second;
 use cachebench_support::system::{CoreUse, CpuQuota};
 use cachebench_targets::cache_states::CacheStates;
-use cachebench_targets::{CpuTimes, RunningTarget, RunningTargetExt as _};
+use cachebench_targets::{CpuTimes, RunningTarget};
 
 const SECONDS_PER_NS: f64 = 1e-9;
 

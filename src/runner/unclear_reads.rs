@@ -4,7 +4,6 @@
 //! so the load generator counts such replies as misses, and the server's own counters then tell how many of them were hits.
 
 use cachebench_loadgen::counters::Fields;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::{KeySpace, Operation, Phase};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_targets::RunningTarget;

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::outages::Gap;
 use cachebench_loadgen::server_address::Peer;

@@ -899,13 +899,13 @@ impl Cache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eviction::SimulatedPolicy;
 
     /// Returns which of three keys is missing after key 0 was written, key 1 was written, key 0 was read and key 2 was
     /// written, if the cache has room for two keys.
-    fn evicted(policy: SimulatedPolicy) -> Option<u32> {
+    fn evicted(policy: &str) -> Option<u32> {
+        let policy = cachebench_workload::simulated_policy::parse(policy).unwrap();
         let parameters = PolicyParameters::default();
-        let mut cache = SimulatedCache::new(policy.into(), CacheSize::Keys(2), &parameters, 1);
+        let mut cache = SimulatedCache::new(policy, CacheSize::Keys(2), &parameters, 1);
         let requests = [
             (0, Kind::Write),
             (1, Kind::Write),
@@ -930,7 +930,7 @@ mod tests {
 
     #[test]
     fn reads_count_for_lru_and_not_for_lrm() {
-        assert_eq!(evicted(SimulatedPolicy::AllKeysLru), Some(1));
-        assert_eq!(evicted(SimulatedPolicy::AllKeysLrm), Some(0));
+        assert_eq!(evicted("allkeys-lru"), Some(1));
+        assert_eq!(evicted("allkeys-lrm"), Some(0));
     }
 }

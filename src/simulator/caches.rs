@@ -19,7 +19,6 @@ use super::timelines::Timelines;
 use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::{Load, Operation, Plan, Space, TraceFormat};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::threads::locked;

@@ -14,7 +14,6 @@ use cachebench_traces::key_uses;
 use cachebench_traces::key_uses::key_uses;
 use cachebench_traces::reactions::{Role, Touches};
 
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::trace::{Key, Outcome, Trace};
 use cachebench_traffic::belady::Use;
 use cachebench_traffic::slot;

@@ -12,7 +12,6 @@ use super::plan_steps::PlanSteps;
 use super::steps::Steps;
 use super::value_sizes::ValueSizes;
 use super::{Counts, OnProgress, Processed, SimulateError, Turn};
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::host;
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;

@@ -8,7 +8,6 @@ use super::request::{Kind, Request};
 use super::steps::{Reads, Role, Step, Steps, Writes};
 use super::timing::GeneratedClock;
 use super::value_sizes::ValueSizes;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Effect, FollowUpCondition, Operation};
 use cachebench_traces::execution::Executable;

@@ -72,7 +72,6 @@ pub use setting::{CacheSetting, CacheSize, Policy};
 pub use timing::closed_loop_rate;
 pub use unmodelled::buffered_replies;
 
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::following::SurvivalSource;
 use cachebench_model::plan::modes::Mode;

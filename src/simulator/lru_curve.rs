@@ -350,7 +350,7 @@ impl Positions {
 
 #[cfg(test)]
 mod tests {
-    use eviction::{PolicyParameters, SimulatedPolicy};
+    use eviction::PolicyParameters;
     use proptest::prelude::*;
 
     use super::super::CacheSize;
@@ -411,7 +411,7 @@ mod tests {
                 curve.renumber();
             }
             for size in 1..35 {
-                let mut cache = SimulatedCache::new(SimulatedPolicy::Lru.into(), CacheSize::Keys(size), &PolicyParameters::default(), 1);
+                let mut cache = SimulatedCache::new(eviction::table::TunedPolicy::LRU, CacheSize::Keys(size), &PolicyParameters::default(), 1);
                 cache.run(&requests);
                 let (found, expected) = (curve.counts(size), cache.counts());
                 prop_assert_eq!((found.hits, found.misses, found.writes), (expected.hits, expected.misses, expected.writes));

@@ -5,7 +5,6 @@ use std::sync::mpsc::{self, Receiver, SendError, SyncSender};
 use std::thread;
 
 use cachebench_model::plan::RecordedTrace;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::trace::{Trace, decompressed, is_compressed};
 use cachebench_traces::traces;
@@ -26,9 +25,9 @@ pub(super) fn open(recorded: &RecordedTrace, traces: &Traces) -> Result<Trace, S
     let unreadable = |error| format!("cannot read the trace {name}: {error}");
     let trace = if is_compressed(&mut file).map_err(unreadable)? {
         let ahead = decompressed(file).and_then(|(_, bytes)| ReadAhead::new(bytes));
-        Trace::of_format(&name, ahead.map_err(unreadable)?, &recorded.format)
+        Trace::new(&name, ahead.map_err(unreadable)?, &recorded.format)
     } else {
-        Trace::of_format(&name, file, &recorded.format)
+        Trace::new(&name, file, &recorded.format)
     };
     trace
         .map(|trace| trace.spelled_if(recorded.learns))

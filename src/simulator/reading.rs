@@ -5,7 +5,6 @@
 
 use super::key_effects::{KeyEffects, has_written_conditions};
 use super::key_forms::KeyForms;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{Directive, MEMORY_LIKE, Plan};
 
 /// Whether `plan` replays a log of commands.

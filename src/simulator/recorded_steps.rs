@@ -5,7 +5,6 @@ use super::request::{Kind, Request, ttl};
 use super::steps::{Role, Step, Steps};
 use super::timing::ReplayClock;
 use super::value_sizes::ValueSizes;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::execution::{Executable, for_each_executable};
 use cachebench_traces::key_uses::{KeyUse, number};
 use cachebench_traces::reactions::{Cue, Interned, Look, Script, Sink};

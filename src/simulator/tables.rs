@@ -1,7 +1,6 @@
 //! The memory that a real server needs for the hash tables of the keys in a simulated cache.
 
 use super::setting::CacheSize;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::server_memory::{KeyTables, TableOf};
 
 /// The hash tables of a simulated cache.

@@ -8,7 +8,6 @@ use super::generated_steps::is_executed;
 use super::passes::closed_loop_rates;
 use super::variants::asks_for_memory;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes, scaled_plan};
-use cachebench_model::ClockKindExt as _;
 use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
@@ -21,7 +20,6 @@ use cachebench_model::recording::records::{
 };
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::lists::applying;
-use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;
 use cachebench_traffic::fates::Ending;

@@ -6,8 +6,6 @@ use super::caches::Simulated;
 use super::memcached::is_memcached;
 use super::timing::in_flight;
 use super::{CacheSetting, CacheSize, Counts, room_for_keys};
-use cachebench_model::OperationExt as _;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::{Load, Phase, Plan};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::words;

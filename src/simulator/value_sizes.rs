@@ -1,7 +1,6 @@
 //! The sizes of values for requests that do not contain them, such as the reads in the output of MONITOR.
 
 use super::request::Request;
-use cachebench_model::ValuesExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 

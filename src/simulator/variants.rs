@@ -14,7 +14,6 @@ use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
 use super::to_recording::directives;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use cachebench_model::recording::records::{Recording, Repetition};

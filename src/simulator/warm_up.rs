@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use super::timing::planned_requests;
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Growth;
 use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::{

@@ -147,10 +147,9 @@ fn with_policy(policy: &str) -> String {
 /// The highest traffic factor for which an answer is computed.
 const TRAFFIC_FACTOR_MAX: f64 = 100.0;
 
-#[easy_ext::ext(SizingErrorExt)]
-pub impl SizingError {
+impl SizingError {
     /// The message for a kind of server. `Display` gives that for Redis.
-    fn text(&self, kind: ServerKind) -> String {
+    pub fn text(&self, kind: ServerKind) -> String {
         if kind == ServerKind::Redis {
             return self.to_string();
         }
@@ -181,7 +180,7 @@ pub impl SizingError {
     }
 
     /// Returns an error if the traffic factor is out of range.
-    fn check_traffic_factor(factor: f64) -> Result<(), SizingError> {
+    pub fn check_traffic_factor(factor: f64) -> Result<(), SizingError> {
         let is_valid = (1.0..=TRAFFIC_FACTOR_MAX).contains(&factor);
         if is_valid {
             Ok(())

@@ -24,10 +24,9 @@ impl KeyGrowth {
     pub const ALL: [Self; 4] = [Self::Unknown, Self::Same, Self::PerVisitor, Self::Flash];
 }
 
-#[easy_ext::ext(KeyGrowthExt)]
-pub impl KeyGrowth {
+impl KeyGrowth {
     /// Its name in `--growth`.
-    fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Unknown => "unknown",
             Self::Same => "same",

@@ -31,7 +31,3 @@ pub mod sample;
 pub mod scaled_traffic;
 pub mod watch;
 pub mod words;
-
-pub use error::SizingErrorExt;
-pub use key_growth::KeyGrowthExt;
-pub use predict::outlook::CurveExt;

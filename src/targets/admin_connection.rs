@@ -14,8 +14,6 @@ use super::error::{CLOSED, WRONG_TYPE};
 use super::error::{TargetError, while_doing};
 use super::{held_leases, hidden_figures};
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::blocking::{Connection, ScannedKeys, Wanted};
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::info_fields::InfoFields;
@@ -341,9 +339,8 @@ impl Control {
     }
 }
 
-#[easy_ext::ext(ControlExt)]
-pub impl Control {
-    fn with_reply_limit(self, reply_limit: Duration) -> Self {
+impl Control {
+    pub fn with_reply_limit(self, reply_limit: Duration) -> Self {
         Self {
             reply_limit,
             ..self
@@ -351,7 +348,7 @@ pub impl Control {
     }
 
     /// Adds the bytes of all further commands and replies to a counter.
-    fn counting(self, transferred_bytes: Arc<AtomicU64>) -> Self {
+    pub fn counting(self, transferred_bytes: Arc<AtomicU64>) -> Self {
         Self {
             transferred_bytes,
             ..self
@@ -536,10 +533,9 @@ impl Info {
     }
 }
 
-#[easy_ext::ext(InfoExt)]
-pub impl Info {
+impl Info {
     /// Returns the values of the fields whose names end with `suffix`.
-    fn values_ending(&self, suffix: &str) -> impl Iterator<Item = &str> {
+    pub fn values_ending(&self, suffix: &str) -> impl Iterator<Item = &str> {
         self.0
             .matching("", suffix)
             .into_iter()
@@ -547,7 +543,7 @@ pub impl Info {
     }
 
     /// Returns the number of keys with a TTL in all databases together.
-    fn keys_with_ttl(&self) -> u64 {
+    pub fn keys_with_ttl(&self) -> u64 {
         let databases = self
             .0
             .matching("db", "")
@@ -559,7 +555,7 @@ pub impl Info {
     }
 
     /// Whether the server runs in cluster mode.
-    fn is_cluster_node(&self) -> bool {
+    pub fn is_cluster_node(&self) -> bool {
         self.count("cluster_enabled") == 1
     }
 }

@@ -6,15 +6,14 @@ use super::{Kind, RunningTarget, TargetError};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Plan, Target};
 
-#[easy_ext::ext(AttachExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Connects to the plan's server without changing anything on it. The other process deletes the keys of the run and
     /// restores the directives.
     ///
     /// # Errors
     ///
     /// When the server cannot be reached, or is not an external one.
-    fn attach_to(plan: &Plan, interrupt: &StopFlag) -> Result<RunningTarget, TargetError> {
+    pub fn attach_to(plan: &Plan, interrupt: &StopFlag) -> Result<RunningTarget, TargetError> {
         let Target::Endpoint(endpoint) = &plan.target else {
             return Err(TargetError::NotAllowed(
                 "several parts can only measure a server that all of them reach: add --target redis://HOST:PORT".to_owned(),

@@ -6,7 +6,6 @@
 //! is right. Trials use as many connections as the workload, because connection buffers count as memory too. If the keys
 //! come from a trace, the start of the trace is replayed. For other values than plain strings, see [`own_phases`].
 
-use crate::RunningTargetExt as _;
 mod own_phases;
 mod pages;
 
@@ -14,14 +13,12 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use super::KeyEventsExt as _;
 use super::key_polls::Poller;
 use super::memory_overhead::{MemoryOverhead, counted_memory};
 use super::{Info, RunningTarget, TargetError};
 use cachebench_loadgen::{
     Job, KeyHistory, Limits, LoadError, StopFlag, TraceReplay, VirtualTime, drive,
 };
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{
     Capacity, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, PhaseOptions,
     Plan, Speed, Ttl, Variant,

@@ -7,8 +7,6 @@ use std::time::{Duration, Instant};
 use super::delete_keys::{self, Clearing, Way};
 use super::lease::{self, Keys};
 use super::{KeyList, KeyNumbers, Kind, RunningTarget, TargetError, restore_config};
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag, run_for_keys, silent_servers};
 use cachebench_model::plan::clean_up::CleanUp;
@@ -262,10 +260,9 @@ impl RunningTarget {
     }
 }
 
-#[easy_ext::ext(CleanUpExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Like [`RunningTarget::leave`], but each warning keeps its kind.
-    fn clean_up(&mut self) -> Vec<Warning> {
+    pub fn clean_up(&mut self) -> Vec<Warning> {
         self.guard = None;
         if !self.shards.servers.is_empty() {
             return self.leave_shards();
@@ -315,12 +312,12 @@ pub impl RunningTarget {
     }
 
     /// Limits the cleaning up to `keys`, because no other key of the key space was written since the start.
-    fn note_written(&mut self, keys: KeyNumbers) {
+    pub fn note_written(&mut self, keys: KeyNumbers) {
         self.written = Some(keys);
     }
 
     /// Notes that the run ends before its first request. It then leaves the keys of earlier runs where they are.
-    fn refuse(&mut self) {
+    pub fn refuse(&mut self) {
         self.is_refused = true;
         self.shards.servers.iter_mut().for_each(Self::refuse);
     }
@@ -330,7 +327,7 @@ pub impl RunningTarget {
     /// # Errors
     ///
     /// When the keys of the run could not be deleted from this server, because their names are needed and unknown.
-    fn list_keys(
+    pub fn list_keys(
         &mut self,
         names: Option<KeyList>,
         interrupt: &StopFlag,

@@ -12,7 +12,7 @@ use cachebench_loadgen::cluster::topology;
 use cachebench_loadgen::cluster::topology::Shard;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::server_address::{Access, Peer};
-use cachebench_loadgen::{AccessExt, LoadError, StopFlag};
+use cachebench_loadgen::{LoadError, StopFlag};
 
 /// Time between two checks whether a cluster, or a new replica, is ready.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);

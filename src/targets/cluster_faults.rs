@@ -14,10 +14,9 @@ use super::local_cluster::{LocalNodes, Shared};
 use super::move_slots::{End, Reshard};
 use super::sentinel::SentinelClient;
 use super::{cluster, rebalance};
-use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::Access;
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::server_address::Peer;
-use cachebench_loadgen::{Access, AccessExt};
 use cachebench_model::plan::{ClusterAction, ClusterNode, Endpoint, Resize, SlotMove};
 use cachebench_support::threads::locked;
 
@@ -224,14 +223,13 @@ impl ClusterControl {
     }
 }
 
-#[easy_ext::ext(ClusterFaultsExt)]
-pub impl ClusterControl {
+impl ClusterControl {
     /// Applies an event, such as a failover, and returns when the event has ended.
     ///
     /// # Errors
     ///
     /// A message if a node refuses the command, does not start or does not exist.
-    fn perform(&self, deed: &ClusterAction, wait: &mut Wait<'_>) -> Result<(), String> {
+    pub fn perform(&self, deed: &ClusterAction, wait: &mut Wait<'_>) -> Result<(), String> {
         match deed {
             ClusterAction::Kill(node) => {
                 let index = self.index(*node)?;

@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use crate::ControlExt as _;
 use cachebench_loadgen::Access;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Map;
 
 /// The next node is asked after this time without a reply.

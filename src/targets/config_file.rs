@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::admin_connection::{Control, Info};
 use super::sentinel::is_master;
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessExt as _;
 use cachebench_model::server_counters::command_figure;
 
 /// What a server has reported about its configuration file at one time.

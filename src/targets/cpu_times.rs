@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::admin_connection::{Control, Info, at_once};
 use super::{Kind, RunningTarget};
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::memcached::STATS;
 use cachebench_model::server_counters::command_figure;
 use cachebench_support::system::CpuQuota;
@@ -97,10 +96,9 @@ impl CpuTimes {
     }
 }
 
-#[easy_ext::ext(CpuTimesExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Returns the calls and the microseconds of each command since the start of the servers, with subcommands under their commands.
-    fn command_times(&mut self) -> BTreeMap<String, (u64, u64)> {
+    pub fn command_times(&mut self) -> BTreeMap<String, (u64, u64)> {
         let ask = |control: &mut Control| control.ask::<String>(&["INFO", "commandstats"]).ok();
         let texts: Vec<String> = match self.access.cluster {
             _ if self.access.wire().is_memcached() => Vec::new(),
@@ -126,12 +124,12 @@ pub impl RunningTarget {
     }
 
     /// Reads the CPU times from the operating system or, for an external server, from `INFO cpu`.
-    fn cpu_times(&mut self) -> CpuTimes {
+    pub fn cpu_times(&mut self) -> CpuTimes {
         self.cpu_times_from("cpu")
     }
 
     /// `section` is that of INFO.
-    fn cpu_times_from(&mut self, section: &str) -> CpuTimes {
+    pub fn cpu_times_from(&mut self, section: &str) -> CpuTimes {
         let reported = |control: &mut Control| NodeTimes::asked(control, section);
         let single = match &self.kind {
             Kind::Embedded(server) => server.cpu_s().map(NodeTimes::of_process),
@@ -165,7 +163,7 @@ pub impl RunningTarget {
     }
 
     /// Like [`Self::cpu_times`], but a spawned server is also asked for the time of its main thread.
-    fn cpu_times_by_thread(&mut self) -> CpuTimes {
+    pub fn cpu_times_by_thread(&mut self) -> CpuTimes {
         // Only the statistics tell whether I/O threads are at work, and Redis 6 accepts only one section.
         let mut times = self.cpu_times_from("default");
         if let (Kind::Spawned(_), Some(node)) = (&self.kind, times.0.values_mut().next())
@@ -181,7 +179,7 @@ pub impl RunningTarget {
     }
 
     /// Looks for the CPU quotas of those nodes that run on this machine.
-    fn find_quotas(&mut self) {
+    pub fn find_quotas(&mut self) {
         let quota = |info: &Info| {
             let number = |names: [&str; 2]| {
                 names
@@ -197,7 +195,7 @@ pub impl RunningTarget {
     }
 
     /// Those that [`Self::find_quotas`] has found.
-    fn quotas(&self) -> &[CpuQuota] {
+    pub fn quotas(&self) -> &[CpuQuota] {
         &self.quotas
     }
 }

@@ -7,8 +7,6 @@ use super::cluster;
 use super::error::TargetError;
 use super::key_list::KeyList;
 use super::lease;
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::blocking::ScannedKeys;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, LoadError, StopFlag};

@@ -2,7 +2,6 @@
 
 use super::error::TargetError;
 use super::{cluster, external, replication, sentinel};
-use crate::InfoExt as _;
 use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::{Endpoint, Timeouts};

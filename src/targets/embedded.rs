@@ -15,7 +15,6 @@ use super::cache_states::{CacheStates, Observer};
 use super::error::{TargetError, while_doing};
 use super::local_cluster::Resume;
 use cachebench_loadgen::Access;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{ClockKind, Directive, Target};
 use cachebench_support::child_process::wait_for_exit;
 use cachebench_support::system;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::admin_connection::Control;
 use super::error::TargetError;
 use super::{RunningTarget, delete_keys, external};
-use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::{LoadError, StopFlag};
 use cachebench_model::plan::{KeySearch, Plan, Target};
 
@@ -28,10 +27,9 @@ impl RunningTarget {
     }
 }
 
-#[easy_ext::ext(ExistingKeysExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Returns up to `most` names of keys, sorted. The masters of a cluster are searched in turn, so that each has its share.
-    fn find_keys(
+    pub fn find_keys(
         &mut self,
         search: &KeySearch,
         most: u64,

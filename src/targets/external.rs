@@ -11,9 +11,6 @@ use super::error::TargetError;
 use super::other_keys::{self, Own};
 use super::sentinel::SentinelClient;
 use super::{cluster, held_leases, shard_map};
-use crate::InfoExt as _;
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::server_address::{LoginCommand, Peer};
 use cachebench_loadgen::tls::Connector;
@@ -329,6 +326,7 @@ pub(super) fn reach(
             cluster: None,
             read_from: ReadFrom::Masters,
             library: None,
+            allowances: Default::default(),
         }
         .with_wire(endpoint.deployment.wire);
         match Control::open(&access) {

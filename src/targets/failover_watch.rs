@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use super::cluster_view::ClusterView;
 use super::error::start_thread;
 use super::{Kind, RunningTarget, TargetError, cluster};
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::cluster::topology::{self, Shard};
 use cachebench_loadgen::server_address::Peer;
@@ -58,11 +57,13 @@ struct Roles {
     seen: Instant,
 }
 
-#[easy_ext::ext(FailoverWatchExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Starts to watch for failovers. Returns `None` unless the target is a cluster with replicas. A local one is watched only
     /// `with_library`, because cachebench's own clients find the new master as soon as the cluster names it.
-    fn watch_failovers(&self, with_library: bool) -> Result<Option<FailoverWatch>, TargetError> {
+    pub fn watch_failovers(
+        &self,
+        with_library: bool,
+    ) -> Result<Option<FailoverWatch>, TargetError> {
         let is_local = !matches!(self.kind, Kind::External(..));
         let is_wanted = |map: &&Arc<Map>| {
             map.is_cluster()

@@ -3,7 +3,6 @@
 //! That needs only the writes, EXISTS and DEL, and is also right where INFO hides the limit or a part of the memory is reserved.
 
 use super::{KeyNumbers, RunningTarget, TargetError};
-use crate::clean_up::CleanUpExt as _;
 use cachebench_loadgen::{LoadError, StopFlag, run_for_keys};
 use cachebench_model::plan::Operation;
 use cachebench_traffic::phase::encode::Encoder;
@@ -16,11 +15,10 @@ fn is_full(reply: &str) -> bool {
     reply.starts_with("OOM") || reply.contains("capacity quota exceeded")
 }
 
-#[easy_ext::ext(FillExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Writes keys until the server is full, and deletes them again. Each key gets every command in `writes`, whose names appear in
     /// errors. Returns how many keys the full server held, or `None` if it has room for `most` keys.
-    fn count_fitting_keys(
+    pub fn count_fitting_keys(
         &mut self,
         writes: &[(&str, Encoder)],
         most: u64,

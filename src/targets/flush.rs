@@ -1,14 +1,12 @@
 //! Empties servers that cachebench has started, which is much faster than starting new ones.
 
 use super::admin_connection::Control;
-use super::{Kind, RunningTarget, RunningTargetExt as _, TargetError};
-use cachebench_loadgen::AccessWireExt as _;
+use super::{Kind, RunningTarget, TargetError};
 use cachebench_support::system::ProcessTree;
 
-#[easy_ext::ext(FlushExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Deletes all keys and functions. Returns false if that fails, or if the data may belong to someone else.
-    fn flush_own(&mut self) -> bool {
+    pub fn flush_own(&mut self) -> bool {
         if matches!(self.kind, Kind::External(..)) || self.access.wire().is_memcached() {
             return false;
         }

@@ -2,7 +2,6 @@
 
 use super::other_keys::{self, Own};
 use super::{delete_keys, external};
-use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Endpoint, Plan};
 use cachebench_workload::permission::flush;

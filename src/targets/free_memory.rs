@@ -6,13 +6,12 @@ use super::error::TargetError;
 use super::memcached::slabs;
 use super::other_keys::{self, Own};
 use super::{RunningTarget, external, hidden_figures, lease};
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::allowance::Slabs;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::PolicyKind;
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
-use cachebench_model::plan::{Endpoint, Plan, Timeouts};
+use cachebench_model::plan::{Endpoint, Plan};
 
 /// Dragonfly in cache mode keeps this part of its limit free, as a divisor: its `eviction_memory_budget_threshold` is 0.1 by default.
 const KEPT_FREE_IN_CACHE_MODE: u64 = 10;
@@ -31,39 +30,9 @@ pub struct Room {
     pub masters: u64,
 }
 
-impl Room {
-    /// Estimates the free memory that a server will have after its database was emptied, without changing anything on it. Returns `None`
-    /// if there is no memory limit, or if other databases contain no keys.
-    ///
-    /// # Errors
-    ///
-    /// When the server cannot be reached or does not reply.
-    pub(crate) fn once_flushed(
-        endpoint: &Endpoint,
-        timeouts: &Timeouts,
-        interrupt: &StopFlag,
-    ) -> Result<Option<Self>, TargetError> {
-        let (_, mut control, _) = external::reach(endpoint, timeouts, interrupt)?;
-        let info = control.info()?;
-        let (others, limit) = (info.keys_beside(endpoint.database), info.count("maxmemory"));
-        if others == 0 || limit == 0 {
-            return Ok(None);
-        }
-        // The keys in all databases are assumed to need the same memory.
-        let kept = info.count("used_memory") as f64 * others as f64 / info.keys() as f64;
-        Ok(Some(Self {
-            others: Some(others),
-            free_bytes: Some(usable_limit(&info, limit).saturating_sub(kept as u64)),
-            evicts: info.evicts(),
-            masters: 1,
-        }))
-    }
-}
-
-#[easy_ext::ext(FreeMemoryExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Returns the sum of the memory limits of all masters in bytes: 0 if one of them has no limit, `None` if that is unknown.
-    fn total_maxmemory(&self) -> Result<Option<u64>, TargetError> {
+    pub fn total_maxmemory(&self) -> Result<Option<u64>, TargetError> {
         let mut limits = Vec::new();
         for node in self.access.nodes() {
             let mut control = Control::open(&node)?;
@@ -81,7 +50,7 @@ pub impl RunningTarget {
     }
 
     /// Returns an error if the masters tell different eviction policies, because a result would be that of none of them.
-    fn check_same_policy(&self) -> Result<(), TargetError> {
+    pub fn check_same_policy(&self) -> Result<(), TargetError> {
         let nodes = self.access.nodes();
         let mut first = None;
         for node in nodes.iter().filter(|_| nodes.len() > 1) {
@@ -104,7 +73,7 @@ pub impl RunningTarget {
     }
 
     /// Returns the eviction policy, or `None` if the server does not tell it.
-    fn policy(&mut self) -> Result<Option<String>, TargetError> {
+    pub fn policy(&mut self) -> Result<Option<String>, TargetError> {
         let info = self.control.info()?;
         policy(&mut self.control, &info)
     }

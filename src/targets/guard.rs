@@ -10,12 +10,9 @@ use std::time::Duration;
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::{RunningTarget, free_memory, replication};
-use crate::ControlExt as _;
 use cachebench_loadgen::allowance::{Allowance, Shortage};
 use cachebench_loadgen::server_address::Peer;
-use cachebench_loadgen::{
-    Access, AccessExt, Allowances, LoadError, StopFlag, ask_for_sizes, enforce,
-};
+use cachebench_loadgen::{Access, Allowances, LoadError, StopFlag, ask_for_sizes};
 use cachebench_model::stats::format;
 use cachebench_support::threads::locked;
 pub use grant::{ADMINISTRATION_BYTES, Demand, readers_max};
@@ -76,17 +73,17 @@ struct Gauge {
     evicted_since_start: u64,
 }
 
-#[easy_ext::ext(GuardExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Keeps all connections that are opened from now on within the free memory of their nodes. If that runs out, `stop` ends the run.
-    fn guard(&mut self, demand: Demand, stop: &StopFlag) {
+    pub fn guard(&mut self, demand: Demand, stop: &StopFlag) {
         let nodes = Arc::new(Nodes {
             access: self.access.clone(),
             demand,
             stop: stop.clone(),
             watched: Mutex::default(),
         });
-        enforce(Arc::downgrade(&nodes) as Weak<dyn Allowances>);
+        self.access
+            .enforce(Arc::downgrade(&nodes) as Weak<dyn Allowances>);
         self.guard = Some(Guard {
             nodes,
             questions: 0,
@@ -95,7 +92,7 @@ pub impl RunningTarget {
     }
 
     /// Asks for the sizes of keys that the run may read without having written them, so that the allowances know them.
-    fn measure_keys(&mut self, mut names: impl Iterator<Item = Vec<u8>>, stop: &StopFlag) {
+    pub fn measure_keys(&mut self, mut names: impl Iterator<Item = Vec<u8>>, stop: &StopFlag) {
         let asked = ask_for_sizes(
             &self.access,
             names.by_ref().take(MEASURED_MAX),
@@ -122,14 +119,14 @@ pub impl RunningTarget {
     }
 
     /// Notes `why` the run may read keys of unknown size.
-    fn note_unmeasured(&mut self, why: String) {
+    pub fn note_unmeasured(&mut self, why: String) {
         if let Some(guard) = &mut self.guard {
             guard.unmeasured.push(why);
         }
     }
 
     /// Returns a warning for everything that the guard has had to guess or to leave out so far.
-    fn guard_warnings(&self) -> Vec<String> {
+    pub fn guard_warnings(&self) -> Vec<String> {
         let Some(guard) = &self.guard else {
             return Vec::new();
         };
@@ -167,7 +164,7 @@ pub impl RunningTarget {
     }
 
     /// Returns none if the server is not guarded.
-    fn watched(&self) -> Option<Watched> {
+    pub fn watched(&self) -> Option<Watched> {
         let (guard, mut all) = (self.guard.as_ref()?, Watched::default());
         for node in guard.nodes() {
             let usage = node.allowance.usage();
@@ -182,7 +179,7 @@ pub impl RunningTarget {
     }
 
     /// Returns each guarded node that has evicted keys since the load connected to it, and their number.
-    fn evicted_while_guarded(&self) -> Vec<(Peer, u64)> {
+    pub fn evicted_while_guarded(&self) -> Vec<(Peer, u64)> {
         let evicted = |node: Arc<Node>| {
             let mut gauge = locked(&node.gauge);
             // The last figures of a node that is down will do.

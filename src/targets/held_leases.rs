@@ -3,7 +3,6 @@
 use std::sync::{Mutex, MutexGuard};
 
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_support::threads::locked;
 

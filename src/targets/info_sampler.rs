@@ -16,9 +16,6 @@ use super::admin_connection::{Control, Info, SAMPLED_SECTIONS, at_once};
 use super::error::{TargetError, start_thread};
 use super::polls::{Poll, Polls};
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::AccessWireExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::Sample;
 use cachebench_model::recording::stalls::SLOW_MIN_NS;
@@ -210,19 +207,18 @@ impl Watch {
     }
 }
 
-#[easy_ext::ext(InfoSamplerExt)]
-pub impl Watch {
+impl Watch {
     /// While the sampler is held, it skips its samples, which would disturb the load on another server.
-    fn hold(&self, is_held: bool) {
+    pub fn hold(&self, is_held: bool) {
         self.is_held.store(is_held, Ordering::Relaxed);
     }
 
     /// Follows `used_memory` of the latest sample, which is 0 if the server does not report it.
-    fn used_bytes(&self) -> Arc<AtomicU64> {
+    pub fn used_bytes(&self) -> Arc<AtomicU64> {
         Arc::clone(&self.used_bytes)
     }
 
-    fn stop_with_polls(self) -> Sampled {
+    pub fn stop_with_polls(self) -> Sampled {
         drop(self.stop);
         self.thread.join().unwrap_or_default()
     }

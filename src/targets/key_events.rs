@@ -10,15 +10,14 @@ use cachebench_traffic::fates::{Executed, Listener, PatternOf, SharedFates};
 #[derive(Debug, Clone, Copy)]
 pub struct ObservedSince(u64);
 
-#[easy_ext::ext(KeyEventsExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Whether the server tells of each eviction.
-    fn reports_keys(&self) -> bool {
+    pub fn reports_keys(&self) -> bool {
         matches!(self.kind, Kind::Embedded(_))
     }
 
     /// From now on, tells `fates` what happens to each key, if the server can.
-    fn observe_keys(
+    pub fn observe_keys(
         &self,
         fates: SharedFates,
         pattern_of: Option<PatternOf>,
@@ -53,7 +52,7 @@ pub impl RunningTarget {
     }
 
     /// The time of the server's events now.
-    fn observed_us(&self, since: ObservedSince) -> u64 {
+    pub fn observed_us(&self, since: ObservedSince) -> u64 {
         match &self.kind {
             Kind::Embedded(embedded) => embedded.now_us().saturating_sub(since.0),
             _ => 0,

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use super::admin_connection::Control;
 use super::error::{TargetError, while_doing};
+use cachebench_loadgen::Access;
 use cachebench_loadgen::resp::value::Value;
-use cachebench_loadgen::{Access, MapExt as _};
 use cachebench_model::plan::KeySpace;
 use cachebench_traffic::KeyNames;
 use cachebench_traffic::fates::{KeyFates, SharedFates, When};

@@ -16,7 +16,6 @@ use super::held_leases::{Held, held, with};
 pub(super) use super::held_leases::{Keys, SETTINGS, count_on};
 use super::killed_run::{self, Change};
 use super::sentinel::SentinelClient;
-use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::cluster::Redirection;
 use cachebench_loadgen::resp::value::{FromReply, Value};
 use cachebench_loadgen::server_address::Peer;

@@ -53,7 +53,6 @@ pub mod polls;
 mod probe_keys;
 mod program;
 mod rebalance;
-mod released;
 mod removals;
 mod replica_lag;
 mod replicas;
@@ -72,23 +71,7 @@ mod spawned_sentinels;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-pub use admin_connection::{Control, ControlExt, Info, InfoExt};
-pub use attach::AttachExt;
-pub use clean_up::CleanUpExt;
-pub use cluster_faults::ClusterFaultsExt;
-pub use cpu_times::CpuTimesExt;
-pub use existing_keys::ExistingKeysExt;
-pub use failover_watch::FailoverWatchExt;
-pub use fill::FillExt;
-pub use free_memory::FreeMemoryExt;
-pub use guard::GuardExt;
-pub use info_sampler::InfoSamplerExt;
-pub use local_socket::LocalSocketExt;
-pub use meeting_server::MeetingServerExt;
-pub use memcached::pages::PagesExt;
-pub use probe_keys::ProbeKeysExt;
-pub use removals::RemovalsExt;
-pub use replica_lag::ReplicaLagExt;
+pub use admin_connection::{Control, Info};
 
 pub use cachebench_loadgen::key_numbers::KeyNumbers;
 pub use cluster_faults::{ClusterControl, Wait};
@@ -98,7 +81,6 @@ pub use embedded::directive_support;
 pub use embedded::try_directive;
 pub use error::TargetError;
 pub use failover_watch::{Failover, FailoverWatch};
-pub use flush::FlushExt;
 pub use flush_warning::flush_warning;
 pub use free_memory::Room;
 pub use free_memory::usable_limit;
@@ -107,7 +89,7 @@ pub use guard::output_buffer::BufferAllowance;
 pub use guard::{ADMINISTRATION_BYTES, Demand, readers_max};
 pub use info_sampler::{Polled, Sampled};
 pub use info_sampler::{Watch, Watched};
-pub use key_events::{KeyEventsExt, ObservedSince};
+pub use key_events::ObservedSince;
 pub use key_list::KeyList;
 pub use key_polls::KeyPolls;
 pub use lease::Reservation;
@@ -121,12 +103,8 @@ pub use restore_config::restore_all;
 pub use restore_config::take_unrestored;
 pub use spawned::take_unstopped;
 
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::cluster::RedirectCounts;
 use cachebench_loadgen::{Access, Limits, StopFlag, VirtualTime};
-use cachebench_model::ClockKindExt as _;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
     Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Plan, Servers, Target,
@@ -204,7 +182,7 @@ pub struct RunningTarget {
     pages: Option<memcached::pages::Pages>,
     socket: Option<LocalSocket>,
     is_spawned: bool,
-    /// See [`CpuTimesExt::find_quotas`].
+    /// See [`RunningTarget::find_quotas`].
     quotas: Vec<CpuQuota>,
 }
 
@@ -664,15 +642,14 @@ impl RunningTarget {
     }
 }
 
-#[easy_ext::ext(RunningTargetExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Starts the plan's `target` with `directives`, or clears and configures an external server. The random choices of
     /// the embedded server depend on `seed`.
     ///
     /// # Errors
     ///
     /// When the server does not start, cannot be reached or rejects a command.
-    fn launch(
+    pub fn launch(
         plan: &Plan,
         target: &Target,
         directives: &[Directive],
@@ -735,7 +712,7 @@ pub impl RunningTarget {
     /// # Errors
     ///
     /// When the server does not reply.
-    fn identify(&mut self, target: &Target) -> Result<Server, TargetError> {
+    pub fn identify(&mut self, target: &Target) -> Result<Server, TargetError> {
         let info = self.control.info()?;
         let (name, version) = product(&info);
         let clock = if self.has_virtual_clock() {
@@ -754,7 +731,7 @@ pub impl RunningTarget {
     }
 
     /// Returns how the requests of a phase that starts now advance the server's virtual clock. `None` for a real clock.
-    fn virtual_time_of(&self, plan: &Plan) -> Option<VirtualTime> {
+    pub fn virtual_time_of(&self, plan: &Plan) -> Option<VirtualTime> {
         Some(VirtualTime {
             began_us: self.embedded()?.virtual_now_us()?,
             nominal_rate: plan.nominal_rate?,
@@ -762,19 +739,19 @@ pub impl RunningTarget {
     }
 
     /// Begins to record the memory and the keys of a server with a virtual clock.
-    fn begin_states(&self) {
+    pub fn begin_states(&self) {
         if let Kind::Embedded(server) = &self.kind {
             server.begin_states();
         }
     }
 
     /// Returns what was recorded since [`Self::begin_states`]; `None` for a real clock.
-    fn end_states(&self, is_responsive: bool) -> Option<cache_states::CacheStates> {
+    pub fn end_states(&self, is_responsive: bool) -> Option<cache_states::CacheStates> {
         self.embedded()?.end_states(is_responsive)
     }
 
     /// Like [`Self::watch`]. If the load `reads_from_replicas`, those are polled for the causes of stalls too.
-    fn watch_with(
+    pub fn watch_with(
         &self,
         origin: Instant,
         length_min: Duration,
@@ -798,7 +775,7 @@ pub impl RunningTarget {
     }
 
     /// Returns the processes of each server that cachebench has started from a program.
-    fn processes(&self) -> Vec<ProcessTree> {
+    pub fn processes(&self) -> Vec<ProcessTree> {
         match &self.kind {
             Kind::Spawned(server) => Vec::from_iter(server.processes()),
             Kind::Cluster(nodes) => nodes.processes(),

@@ -12,7 +12,6 @@ use super::cluster_faults::ClusterControl;
 use super::error::{TargetError, pause};
 use super::rebalance::wait_until_met;
 use super::spawned::Spawned;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_support::system::ProcessTree;
 use cachebench_support::threads::locked;

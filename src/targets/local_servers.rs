@@ -13,12 +13,9 @@ use super::program::Program;
 use super::spawned::Spawned;
 use super::spawned_cluster::{SYNC_DELAY, SpawnedNodes};
 use super::{Kind, LOOKING_BYTES, MAXMEMORY, external, replication, shard_map, spawned_sentinels};
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::{Map, Ring};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag};
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{
     ClockKind, Directive, Plan, SENTINEL_DIRECTIVES, Servers, Sharding, Target,
 };

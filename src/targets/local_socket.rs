@@ -7,7 +7,6 @@ use tempfile::TempDir;
 
 use super::RunningTarget;
 use cachebench_loadgen::server_address::Peer;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::Directive;
 use cachebench_support::system::temporary_folder;
 
@@ -37,15 +36,14 @@ impl LocalSocket {
     }
 }
 
-#[easy_ext::ext(LocalSocketExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Sends the load through `socket` from now on.
-    fn use_socket(&mut self, socket: LocalSocket) {
+    pub fn use_socket(&mut self, socket: LocalSocket) {
         self.access.peer = Peer::Unix(socket.path.clone());
         self.socket = Some(socket);
     }
 
-    fn uses_socket(&self) -> bool {
+    pub fn uses_socket(&self) -> bool {
         self.socket.is_some()
     }
 }

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use super::admin_connection::Control;
 use super::embedded::Embedded;
 use cachebench_loadgen::Access;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{Address, ClockKind, Directive, Endpoint, Tls};
 
 /// Time limit for the server to start.
@@ -24,11 +23,10 @@ pub struct LocalMeetingServer {
     access: Access,
 }
 
-#[easy_ext::ext(MeetingServerExt)]
-pub impl LocalMeetingServer {
+impl LocalMeetingServer {
     /// Starts a server at the address of `endpoint`. Returns `None` if the address belongs to another machine, is in use, or
     /// needs a password or TLS.
-    fn launch(endpoint: &Endpoint) -> Option<LocalMeetingServer> {
+    pub fn launch(endpoint: &Endpoint) -> Option<LocalMeetingServer> {
         let Address::Tcp { host, port } = &endpoint.address else {
             return None;
         };

@@ -6,7 +6,6 @@ use std::path::Path;
 use super::TargetError;
 use super::program::Program;
 use super::spawned::Spawned;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{Directive, Plan, Target};
 use cachebench_support::child_process::START_LIMIT;
 

@@ -7,7 +7,6 @@ use super::admin_connection::{Control, Info, rejected};
 use super::error::TargetError;
 use super::{lease, memcached};
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::resp::value::{FromReply as _, Value};
 use cachebench_model::plan::{Endpoint, Plan};
 use cachebench_workload::permission::prefix_of;

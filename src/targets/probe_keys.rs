@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use super::memcached::extstore::remove_dead_keys;
 use super::{Control, Kind, RunningTarget, TargetError};
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
 use cachebench_loadgen::{
@@ -159,10 +158,9 @@ impl RunningTarget {
     }
 }
 
-#[easy_ext::ext(ProbeKeysExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Like [`Self::read_back`], for commands with these words.
-    fn read_cells(
+    pub fn read_cells(
         &self,
         commands: &[Vec<&[u8]>],
         interrupt: &StopFlag,

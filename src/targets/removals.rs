@@ -76,10 +76,9 @@ impl Info {
     }
 }
 
-#[easy_ext::ext(RemovalsExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// The result is none if a master does not answer, or hides these figures.
-    fn removals(&mut self) -> Option<Removals> {
+    pub fn removals(&mut self) -> Option<Removals> {
         let is_external = matches!(self.kind, Kind::External(..));
         let read = |control: &mut Control| {
             // Only `all` has the counts of commands, which matter where there are other clients.
@@ -102,7 +101,11 @@ pub impl RunningTarget {
     }
 
     /// Returns how many of `keys` the server does not have.
-    fn count_missing(&self, keys: &KeyNumbers, interrupt: &StopFlag) -> Result<u64, TargetError> {
+    pub fn count_missing(
+        &self,
+        keys: &KeyNumbers,
+        interrupt: &StopFlag,
+    ) -> Result<u64, TargetError> {
         let lookup = self.lookup(interrupt);
         let (encoder, limit) = (
             Encoder::without_values(&self.keys, &lookup),

@@ -10,8 +10,7 @@ use std::time::{Duration, Instant};
 
 use super::RunningTarget;
 use super::admin_connection::{Control, Info};
-use cachebench_loadgen::MapExt as _;
-use cachebench_loadgen::{Access, AccessExt};
+use cachebench_loadgen::Access;
 use cachebench_support::threads::locked;
 
 /// Time between two samples of a replica.
@@ -31,10 +30,9 @@ struct Samples {
 #[derive(Debug)]
 pub struct ReplicaLag(Arc<Mutex<Samples>>);
 
-#[easy_ext::ext(ReplicaLagExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Starts to measure the lag. Returns `None` unless the target is one master with replicas.
-    fn measure_lag(&self) -> Option<ReplicaLag> {
+    pub fn measure_lag(&self) -> Option<ReplicaLag> {
         let map = self.access.cluster.as_ref()?;
         let master = map.master()?;
         let samples = Arc::default();

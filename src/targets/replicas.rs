@@ -9,7 +9,6 @@ use super::cluster;
 use super::cluster_view::ClusterView;
 use super::error::{TargetError, start_thread};
 use cachebench_loadgen::Access;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Map;
 
 /// Time between two updates of the list of replicas. Client libraries take some seconds, but runs are short.

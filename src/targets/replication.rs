@@ -6,8 +6,6 @@ use std::time::Duration;
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::server_address::Peer;
 

@@ -14,7 +14,6 @@ use super::error::TargetError;
 use super::killed_run::Change;
 use super::lease;
 use cachebench_loadgen::Access;
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::Directive;
 use cachebench_support::threads::locked;
 

@@ -9,8 +9,6 @@ use std::time::{Duration, Instant};
 use super::admin_connection::{Control, Info};
 use super::error::{TargetError, pause, start_thread};
 use super::external;
-use crate::ControlExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::server_address::Peer;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use super::admin_connection::Control;
 use super::error::TargetError;
 use super::external;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::{Map, Ring};
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::{

@@ -3,9 +3,6 @@
 use super::error::TargetError;
 use super::shard_map::begin_without_added;
 use super::{KeyNumbers, Room, RunningTarget};
-use crate::RunningTargetExt as _;
-use crate::clean_up::CleanUpExt as _;
-use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Ring;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::{Directive, Plan, Target};

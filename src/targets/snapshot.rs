@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use super::admin_connection::{Control, ControlExt as _, Info, at_once};
+use super::admin_connection::{Control, Info, at_once};
 use super::error::while_doing;
 use super::spawned::Spawned;
 use super::{Kind, RunningTarget, TargetError};

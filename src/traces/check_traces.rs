@@ -6,7 +6,6 @@ use std::io::{self, Read as _};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::traces;
-use crate::TraceExt as _;
 use crate::Traces;
 use crate::key_uses::KeyUse;
 use crate::trace;
@@ -89,10 +88,9 @@ pub(crate) fn shown_error(error: String, plan: &Plan, trace: &RecordedTrace) -> 
     )
 }
 
-#[easy_ext::ext(LookExt)]
-pub impl Look {
+impl Look {
     /// The remarks with their kinds, so that no gate passes an incomplete trace.
-    fn warnings(&self) -> Vec<Warning> {
+    pub fn warnings(&self) -> Vec<Warning> {
         let warning = |text: &String| match self.gaps.contains(text) {
             true => Warning::new(Kind::TraceGaps, text.clone()),
             false => text.clone().into(),
@@ -101,7 +99,7 @@ pub impl Look {
     }
 
     /// Adds the size and checksum of each trace to the plan.
-    fn add_to(self, mut plan: Plan) -> Plan {
+    pub fn add_to(self, mut plan: Plan) -> Plan {
         plan.change_all(|own| {
             own.has_traces_with_replies |= !self.lacks_replies && !self.contents.is_empty();
             for (trace, content) in own.traces_mut().zip(&self.contents) {
@@ -202,7 +200,7 @@ fn content(recorded: &RecordedTrace) -> io::Result<TraceContent> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_workload::{Overrides, load};
+    use cachebench_workload::{Changes, load};
 
     #[test]
     fn a_long_wait_is_told_before_the_replay() {
@@ -214,7 +212,7 @@ mod tests {
                 "phases: [ replay: {{ file: '{}', format: csv, columns: {{ time: time, key: key }}, speed: {speed} }} ]",
                 file.display()
             );
-            let plan = load("w.yaml", &yaml, &Overrides::default()).unwrap();
+            let plan = load("w.yaml", &yaml, &Changes::default()).unwrap();
             look(&plan, &Traces::default()).unwrap().remarks
         };
         assert!(

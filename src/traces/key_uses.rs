@@ -47,11 +47,10 @@ impl<'a> KeyUse<'a> {
     }
 }
 
-#[easy_ext::ext(KeyUseExt)]
-pub impl<'a> KeyUse<'a> {
+impl<'a> KeyUse<'a> {
     /// Like [`Self::of`], but `hash` computes the id from the key's name.
     #[inline(always)]
-    fn hashed(access: Access<'a>, hash: impl Fn(&[u8]) -> u64) -> Self {
+    pub fn hashed(access: Access<'a>, hash: impl Fn(&[u8]) -> u64) -> Self {
         Self {
             key: access.key,
             id: match access.key {

@@ -7,15 +7,10 @@ pub mod key_pattern;
 pub mod key_uses;
 pub mod numbered_keys;
 pub mod reactions;
-mod released;
 pub mod stored_keys;
 pub mod trace;
 pub mod trace_summary;
 pub mod traces;
 pub mod usage;
 
-pub use check_traces::LookExt;
-pub use key_uses::KeyUseExt;
-pub use trace::TraceExt;
-pub use trace::replayed::TraceReplayedExt;
 pub use traces::Traces;

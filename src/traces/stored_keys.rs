@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 use std::ops::ControlFlow;
 
-use crate::TraceReplayedExt as _;
 use crate::Traces;
 use crate::key_uses::key_uses;
 use cachebench_model::plan::Load;

@@ -7,8 +7,6 @@ use std::ops::ControlFlow;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::TraceExt as _;
-use crate::TraceReplayedExt as _;
 use crate::Traces;
 use crate::key_uses::key_uses;
 use cachebench_model::plan::{NumberedFormat, Plan, RecordedTrace, TraceFormat};

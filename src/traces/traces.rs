@@ -8,8 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
-use crate::TraceExt as _;
-use crate::TraceReplayedExt as _;
 use crate::key_uses::key_uses;
 use crate::reactions::{Reactions, SampledSizes};
 use crate::trace::survey::{SORTED_BYTES_MAX, Survey};
@@ -147,7 +145,7 @@ impl Traces {
             }
         }
         let trace = match <[_; 1]>::try_from(logs) {
-            Ok([(bytes, _)]) => Trace::of_format(&name, bytes, &recorded.format),
+            Ok([(bytes, _)]) => Trace::new(&name, bytes, &recorded.format),
             Err(logs) => Trace::of_logs(&name, logs),
         };
         let mut trace = trace.map_err(|error| error.to_string())?;

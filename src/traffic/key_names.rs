@@ -69,11 +69,10 @@ impl KeyNames {
     }
 }
 
-#[easy_ext::ext(KeyNamesExt)]
-pub impl KeyNames {
+impl KeyNames {
     /// Returns the key with this name among the first `count`.
     #[inline]
-    fn key(&self, name: &[u8], count: u64) -> Option<u64> {
+    pub fn key(&self, name: &[u8], count: u64) -> Option<u64> {
         if self.spaces.is_empty() {
             return self.only.number_in(name).filter(|key| *key < count);
         }

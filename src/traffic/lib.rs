@@ -30,12 +30,6 @@ pub mod value_checksum;
 pub mod value_size;
 pub mod values;
 
-pub use key_names::KeyNamesExt;
-pub use phase::encode::EncoderExt;
-pub use phase::released::PhaseTrafficExt;
-pub use phase::requested_keys::RegeneratedRequestsExt;
-pub use survival::last_access::AccessTimesExt;
-
 use std::ops::Range;
 
 pub use arrivals::Arrivals;

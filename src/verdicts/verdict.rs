@@ -20,13 +20,9 @@ pub enum Passage {
     CannotTell,
 }
 
-#[easy_ext::ext(PassageExt)]
-pub impl Passage
-where
-    Self: Sized,
-{
+impl Passage {
     /// What was not compared did not pass.
-    fn of(difference: Difference) -> Self {
+    pub fn of(difference: Difference) -> Self {
         match difference {
             Difference::Worse | Difference::Different | Difference::Missing => Self::Failed,
             Difference::Better
@@ -37,7 +33,7 @@ where
         }
     }
 
-    fn of_ab_test(verdict: ab_decision::Verdict) -> Self {
+    pub fn of_ab_test(verdict: ab_decision::Verdict) -> Self {
         match verdict {
             ab_decision::Verdict::Worse => Self::Failed,
             ab_decision::Verdict::Same | ab_decision::Verdict::Better => Self::Passed,
@@ -45,11 +41,11 @@ where
         }
     }
 
-    fn passed_if(is_met: bool) -> Self {
+    pub fn passed_if(is_met: bool) -> Self {
         if is_met { Self::Passed } else { Self::Failed }
     }
 
-    fn failed_unless(is_excused: bool) -> Self {
+    pub fn failed_unless(is_excused: bool) -> Self {
         if is_excused {
             Self::CannotTell
         } else {
@@ -58,7 +54,7 @@ where
     }
 
     /// A failure has the lowest number.
-    fn urgency(self) -> u8 {
+    pub fn urgency(self) -> u8 {
         match self {
             Self::Failed => 0,
             Self::CannotTell => 1,
@@ -66,7 +62,7 @@ where
         }
     }
 
-    fn worst(passages: impl Iterator<Item = Self>) -> Self {
+    pub fn worst(passages: impl Iterator<Item = Self>) -> Self {
         passages
             .min_by_key(|passage| passage.urgency())
             .unwrap_or(Self::Passed)

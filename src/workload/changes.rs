@@ -108,11 +108,12 @@ pub enum Origin {
 pub struct Changes {
     pub origin: Origin,
     pub edits: Vec<Edit>,
-    /// See [`Overrides::target`]. It is no edit, because it can contain a password, and it gets settings from the target in the tree.
+    /// The server that receives the load, instead of the one in the file.
+    /// It is no edit, because it can contain a password, and it gets settings from the target in the tree.
     pub target: Option<String>,
-    /// See [`Overrides::allow`].
+    /// The permissions on a server that is given as `target`, such as `flush`.
     pub allow: Vec<String>,
-    /// See [`Overrides::is_simulated`].
+    /// Whether the workload is only simulated. It then needs no permissions, because no server is contacted.
     pub is_simulated: bool,
 }
 
@@ -141,49 +142,5 @@ impl Changes {
     pub fn compare_no(&mut self, name: &str) {
         self.edits
             .push(Edit::at(name, &format!("compare.{name}"), ""));
-    }
-}
-
-/// The changes that the command line makes to a workload.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Overrides {
-    /// The server that receives the load, instead of the one in the file. The directives in the file still apply.
-    pub target: Option<String>,
-    /// The permissions on a server that is given as `target`: `flush`, `config`, `cluster` and `evict`.
-    pub allow: Vec<String>,
-    /// The number of clients of every phase, from 1 to [`limits::CLIENTS`](cachebench_model::limits::CLIENTS).
-    pub clients: Option<u32>,
-    /// The seed of all random choices in the run.
-    pub seed: Option<u64>,
-    /// Whether the workload is only simulated. It then needs no permissions, because no server is contacted.
-    pub is_simulated: bool,
-    /// The values of `--set`, each in the form `PATH=VALUE`.
-    pub set: Vec<String>,
-}
-
-impl From<&Overrides> for Changes {
-    fn from(overrides: &Overrides) -> Self {
-        let paths = overrides
-            .set
-            .iter()
-            .map(|text| Edit::set("--set", Setting::Path, text));
-        let numbers = [
-            (
-                "--clients",
-                Setting::Clients,
-                overrides.clients.map(u64::from),
-            ),
-            ("--seed", Setting::Seed, overrides.seed),
-        ];
-        let numbers = numbers.into_iter().filter_map(|(option, setting, number)| {
-            Some(Edit::new(option, setting, vec![number?.to_string()]))
-        });
-        Self {
-            origin: Origin::File,
-            edits: paths.chain(numbers).collect(),
-            target: overrides.target.clone(),
-            allow: overrides.allow.clone(),
-            is_simulated: overrides.is_simulated,
-        }
     }
 }

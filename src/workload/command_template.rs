@@ -9,7 +9,6 @@ use super::from_yaml::FromText;
 use super::problem::TextProblem;
 use super::quantity::{Count, DIGITS, KeyRange, padding};
 use crate::problem::problem_at;
-use cachebench_model::ArgumentPartExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::limits;
 use cachebench_model::plan::elements::{FIELD, FIELDS, MEMBER, MEMBERS};

@@ -1,7 +1,6 @@
 //! The operations that a workload can use by name, and what the table of commands says about operations.
 
 use super::command_template;
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::command_keys;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Effect, Operation, TransactionCommand};

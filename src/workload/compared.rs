@@ -11,9 +11,9 @@ use super::from_yaml::ProblemList;
 use super::paths;
 use super::quantity;
 use super::yaml::{Content, Node};
+use cachebench_model::limits;
 use cachebench_model::plan::compared::{Dimension, Matrix, Position};
 use cachebench_model::plan::{Directive, Operation, Plan, Ttl};
-use cachebench_model::{DirectiveExt as _, limits};
 use entry::Entry;
 pub(super) use entry::{Combination, name_of_entry, target_in};
 

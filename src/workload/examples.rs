@@ -19,13 +19,13 @@ pub struct BuiltIn {
 }
 
 macro_rules! built_in {
-    ($folder:literal: $($path:literal,)+) => {
-        &[$(BuiltIn { path: $path, text: include_str!(concat!($folder, $path)) }),+]
+    ($($path:literal,)+) => {
+        &[$(BuiltIn { path: $path, text: include_str!(concat!("../../workloads/", $path)) }),+]
     };
 }
 
 /// All files but `schema.json`, which the program generates. A test compares this list with the folder.
-static FILES: &[BuiltIn] = built_in!["../../workloads/":
+static FILES: &[BuiltIn] = built_in![
     "add_a_node.yaml",
     "black_friday.yaml",
     "cluster_failover.yaml",
@@ -68,26 +68,6 @@ static FILES: &[BuiltIn] = built_in!["../../workloads/":
     "zipf_read.yaml",
 ];
 
-/// The folder that stands for [`EARLIER`] in the name of an example.
-const EARLIER_FOLDER: &str = "(earlier)";
-
-/// The first `behaviour` whose baselines were recorded with today's examples.
-const CURRENT_SINCE: u32 = 6;
-
-/// The examples that were different before [`CURRENT_SINCE`]. A gate needs the workload that its baseline was recorded with.
-static EARLIER: &[BuiltIn] = built_in!["earlier_examples/":
-    "cluster_failover.yaml",
-    "cluster_reshard.yaml",
-    "failover_hit_ratio.yaml",
-    "fan_out.yaml",
-    "intact.yaml",
-    "moving_readers.yaml",
-    "reference.yaml",
-    "restart_empties_cache.yaml",
-    "write_flood.yaml",
-    "zipf_read.yaml",
-];
-
 /// Returns the example workloads in alphabetical order.
 pub fn all() -> impl Iterator<Item = &'static BuiltIn> {
     FILES.iter().filter(|file| file.path.ends_with(".yaml"))
@@ -95,11 +75,6 @@ pub fn all() -> impl Iterator<Item = &'static BuiltIn> {
 
 /// Returns the example with this name. `.yaml` may follow the name, and `workloads/` precede it.
 pub fn named(name: &Path) -> Option<&'static BuiltIn> {
-    if let Ok(path) = name.strip_prefix(EARLIER_FOLDER) {
-        return EARLIER
-            .iter()
-            .find(|example| path == Path::new(example.path));
-    }
     let name = name.strip_prefix(".").unwrap_or(name);
     let name = name.strip_prefix("workloads").unwrap_or(name);
     all().find(|example| name == Path::new(example.path) || name == Path::new(example.name()))
@@ -134,17 +109,6 @@ pub fn at(location: &Path) -> Option<&'static BuiltIn> {
 }
 
 impl BuiltIn {
-    /// The version of this example before [`CURRENT_SINCE`], if it was different.
-    pub(super) fn earlier(&self) -> Option<&'static Self> {
-        EARLIER.iter().find(|example| example.path == self.path)
-    }
-
-    /// The name of this example as a release with this `behaviour` had it, if it has changed since.
-    pub fn earlier_name(&self, behaviour: u32) -> Option<PathBuf> {
-        let name = Path::new(EARLIER_FOLDER).join(self.path);
-        (behaviour < CURRENT_SINCE && self.earlier().is_some()).then_some(name)
-    }
-
     /// Returns the path without `.yaml`, such as `ycsb/workloada`.
     pub fn name(&self) -> &'static str {
         self.path.strip_suffix(".yaml").unwrap_or(self.path)

@@ -605,7 +605,6 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
         crate::parse(text).unwrap()
     });
 
-    use cachebench_model::SurvivalExt as _;
     use cachebench_model::plan::{Measure, Metric};
     use cachebench_stored::plan::frozen::{self, Operand};
 

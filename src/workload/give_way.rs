@@ -41,22 +41,6 @@ pub(super) fn load(
     tree: &Node,
     load: &LoadWithout<'_>,
 ) -> Result<Resolved, Problems> {
-    without_conflicts(example, tree, load).or_else(|problems| {
-        // An option may name a phase that only the earlier version has.
-        let earlier = example
-            .earlier()
-            .and_then(|earlier| load(earlier.text, &[]).ok());
-        let mut resolved = earlier.ok_or(problems)?;
-        unused::add_for_earlier_example(&mut resolved.plan);
-        Ok(resolved)
-    })
-}
-
-fn without_conflicts(
-    example: &BuiltIn,
-    tree: &Node,
-    load: &LoadWithout<'_>,
-) -> Result<Resolved, Problems> {
     let (mut left_out, mut kept): (Vec<_>, Vec<_>) = yielding_settings(tree, "")
         .into_iter()
         .partition(|setting| setting.describes_replaced_value);
@@ -142,16 +126,20 @@ pub(super) fn remove(node: &mut Node, keys: &[Span]) {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Overrides, examples, load, unused};
+    use crate::{Changes, examples, load, unused};
+    use crate::{Edit, Setting};
 
     fn example(name: &str) -> &'static str {
         examples::named(name.as_ref()).unwrap().text
     }
 
     fn warnings(text: &str, set: &str) -> Result<Vec<String>, String> {
-        let overrides = Overrides {
-            set: set.split(' ').map(str::to_owned).collect(),
-            ..Overrides::default()
+        let overrides = Changes {
+            edits: set
+                .split(' ')
+                .map(|text| Edit::set("--set", Setting::Path, text))
+                .collect(),
+            ..Changes::default()
         };
         let plan = load("w.yaml", text, &overrides).map_err(|problems| problems.to_string())?;
         Ok(unused::warnings(&plan).map(str::to_owned).collect())
@@ -208,14 +196,5 @@ mod tests {
             let error = warnings(text, set).unwrap_err();
             assert!(error.contains("`nominal_rate` has no effect"), "{error}");
         }
-    }
-
-    #[test]
-    fn an_option_for_a_renamed_phase_gets_the_earlier_version() {
-        let warnings = warnings(example("reference"), "phases.flood.ttl=2h").unwrap();
-        assert!(
-            warnings.concat().contains("earlier version"),
-            "{warnings:?}"
-        );
     }
 }

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, Flag, command_keys};
 use cachebench_model::plan::{Argument, ArgumentPart, KeyChoice, Operation, Plan};
 

@@ -61,11 +61,9 @@ mod warnings;
 mod yaml;
 mod ycsb;
 
-pub use problem::ProblemsExt;
-pub use tolerance::AmountExt;
 pub use ttl::{shortest as shortest_ttl, time_to_live};
 
-pub use changes::{Changes, Edit, Origin, Overrides, Setting};
+pub use changes::{Changes, Edit, Origin, Setting};
 pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, known_length, outline};
@@ -106,7 +104,7 @@ use yaml::{Content, Node};
 ///
 /// All problems of the workload, with their positions. No text causes a panic.
 pub fn parse(text: &str) -> Result<Plan, Problems> {
-    load("workload.yaml", text, &Overrides::default())
+    load("workload.yaml", text, &Changes::default())
 }
 
 /// Parses the URL of a running server, such as `redis://localhost:6379`.
@@ -124,13 +122,13 @@ pub fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
 /// # Errors
 ///
 /// All problems of the workload and of the command line, with their positions. No text causes a panic.
-pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
+pub fn load(file: &str, text: &str, changes: &Changes) -> Result<Plan, Problems> {
     let read = |name: &str| {
         Err(format!(
             "the file {name} cannot be read here; write its lines as a list instead"
         ))
     };
-    load_with_files(file, text, overrides, &read, &|_, _| Ok(()))
+    load_with_files(file, text, changes, &read, &|_, _| Ok(()))
 }
 
 /// Parses a workload that can name other files, which the function `read` reads. `try_directive` asks the embedded
@@ -142,12 +140,12 @@ pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Probl
 pub fn load_with_files(
     file: &str,
     text: &str,
-    overrides: &Overrides,
+    changes: &Changes,
     read: &ReadFile<'_>,
     try_directive: &TryDirective<'_>,
 ) -> Result<Plan, Problems> {
     let support = |target: &_, directive: &_| try_directive(target, directive).map(|()| None);
-    Ok(resolve(file, text, &overrides.into(), read, &support)?.plan)
+    Ok(resolve(file, text, changes, read, &support)?.plan)
 }
 
 /// Like [`load_with_files`], but directives without effect on the embedded server get a warning where the results stay true.

@@ -1,4 +1,4 @@
-//! Objectives (`p99 < 2ms`) and tolerances (`hit_ratio=0.5%`) from the command line.
+//! Objectives from the command line, such as `p99 < 2ms`.
 
 use std::time::Duration;
 
@@ -7,54 +7,10 @@ use super::expression;
 use super::from_yaml::FromText;
 use super::problem::{Problems, TextProblem, in_option};
 use super::quantity::PositiveDuration;
-use super::tolerance::{Allowance, Amount};
 use crate::problem::problem_at;
-use cachebench_model::plan::metric::PhaseMeasure;
-use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::search::Search;
-use cachebench_model::plan::{Better, Expectation, Metric, Phase, Plan, Unit};
-
-/// A measured value for which the user can set a tolerance.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ToleranceKind {
-    /// The hit ratio of a phase.
-    HitRatio,
-    /// The number of surviving keys in a survival group.
-    Survivors,
-    /// The number of keys that the server evicted.
-    EvictedKeys,
-    /// The memory use per key in bytes.
-    BytesPerKey,
-}
-
-impl ToleranceKind {
-    /// Whether a higher or a lower measured value is better.
-    #[must_use]
-    pub fn better(self) -> Better {
-        match self {
-            Self::HitRatio => PhaseMeasure::HitRatio.definition().better,
-            Self::Survivors => RunMeasure::Survivors.definition().better,
-            Self::EvictedKeys => RunMeasure::EvictedKeys.definition().better,
-            Self::BytesPerKey => RunMeasure::BytesPerKey.definition().better,
-        }
-    }
-}
-
-/// How much worse than in the baseline a measured value may be.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Tolerance {
-    /// The measured value to which the tolerance applies.
-    pub of: ToleranceKind,
-    /// The largest allowed change for the worse, in the unit of the measured value.
-    pub most: f64,
-}
-
-const TOLERATED: [(&str, ToleranceKind, Unit); 4] = [
-    ("hit_ratio", ToleranceKind::HitRatio, Unit::Share),
-    ("survivors", ToleranceKind::Survivors, Unit::Count),
-    ("evicted_keys", ToleranceKind::EvictedKeys, Unit::Count),
-    ("bytes_per_key", ToleranceKind::BytesPerKey, Unit::Bytes),
-];
+use cachebench_model::plan::{Expectation, Metric, Phase, Plan};
 
 /// Converts the objective in `text`, such as `p99 < 2ms`, to expectations. They apply to all variants of `plan`. If the
 /// objective names no phase, there is one expectation for each phase that has the metric. A warm-up counts only for failures, or if no other
@@ -162,33 +118,6 @@ pub fn length(text: &str) -> Result<Duration, String> {
     PositiveDuration::from_text(text).map(|PositiveDuration(time)| time)
 }
 
-/// Parses the tolerance in `text`, such as `bytes_per_key=2b`. Error messages contain `option`, the name of the command
-/// line option.
-///
-/// # Errors
-///
-/// The error marks the wrong part of `text` and says what is allowed there.
-pub fn tolerance(option: &str, text: &str) -> Result<Tolerance, Problems> {
-    let known = TOLERATED.map(|(name, _, unit)| (name, unit));
-    let Allowance { name, amount } = super::tolerance::parse(option, text, &known)?;
-    let kind = TOLERATED.iter().find(|(known, ..)| *known == name);
-    if let (Some(&(_, of, _)), Amount::Absolute(most)) = (kind, amount) {
-        return Ok(Tolerance { of, most });
-    }
-    let message = "the type `Tolerance` cannot hold a relative tolerance; give an amount";
-    Err(in_option(option, text, problem_at(0, text.len(), message)))
-}
-
-impl From<&Tolerance> for Allowance {
-    fn from(tolerance: &Tolerance) -> Self {
-        let kind = TOLERATED.iter().find(|(_, of, _)| *of == tolerance.of);
-        Self {
-            name: kind.map_or("", |(name, ..)| name).to_owned(),
-            amount: Amount::Absolute(tolerance.most),
-        }
-    }
-}
-
 /// The conditions of `search`, as expectations for its phase.
 pub fn conditions_of(plan: &Plan, search: &Search) -> Vec<Expectation> {
     let phase = plan.phases.iter().position(|one| one.name == search.phase);
@@ -204,6 +133,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::tolerance::{self, Amount};
+    use cachebench_model::plan::Unit;
     use cachebench_model::plan::{Comparison, Measure};
     use cachebench_stored::plan::frozen::{self, Operand};
 
@@ -299,14 +230,17 @@ survival: { groups: { low: 0..10 } }
 
     #[test]
     fn tolerances() {
-        let read = |text| tolerance("--tolerance", text).map_err(|error| error.to_string());
-        let most = |text| read(text).map(|one| (one.of, one.most));
-        assert_eq!(most("hit_ratio=0.5%"), Ok((ToleranceKind::HitRatio, 0.005)));
-        assert_eq!(most("survivors=10"), Ok((ToleranceKind::Survivors, 10.0)));
-        assert_eq!(
-            most("bytes_per_key=1.5"),
-            Ok((ToleranceKind::BytesPerKey, 1.5))
-        );
+        let known = [
+            ("hit_ratio", Unit::Share),
+            ("survivors", Unit::Count),
+            ("bytes_per_key", Unit::Bytes),
+        ];
+        let read =
+            |text| tolerance::parse("--tolerance", text, &known).map_err(|error| error.to_string());
+        let amount = |text| read(text).map(|allowance| allowance.amount);
+        assert_eq!(amount("hit_ratio=0.5%"), Ok(Amount::Absolute(0.005)));
+        assert_eq!(amount("survivors=10"), Ok(Amount::Absolute(10.0)));
+        assert_eq!(amount("bytes_per_key=1.5"), Ok(Amount::Absolute(1.5)));
         assert!(
             read("survivor=1")
                 .unwrap_err()
@@ -348,7 +282,7 @@ survival: { groups: { low: 0..10 } }
         #[test]
         fn nothing_panics(text in "(read|p99|hit_ratio|ü|1)?[.<>=! a-z0-9%/ü]{0,30}") {
             let _ = objective("--objective", &text, &plan());
-            let _ = tolerance("--tolerance", &text);
+            let _ = tolerance::parse("--tolerance", &text, &[("hit_ratio", Unit::Share)]);
         }
     }
 }

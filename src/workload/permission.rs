@@ -10,7 +10,6 @@ mod needs;
 
 pub use advice::GivenIn;
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::command_keys::{KnownArgument, arguments, known_arguments};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::clean_up::CleanUp;

@@ -262,10 +262,9 @@ impl Problems {
     }
 }
 
-#[easy_ext::ext(ProblemsExt)]
-pub impl Problems {
+impl Problems {
     /// Replaces the problems within the file `name` by one that gives only the number of the first line, and `message`.
-    fn hide_file(&mut self, name: &str, message: &str) {
+    pub fn hide_file(&mut self, name: &str, message: &str) {
         let mut is_told = false;
         self.list.retain_mut(|problem| {
             let Some(source) = self
@@ -283,7 +282,7 @@ pub impl Problems {
     }
 
     /// Lets the problems of a workload that was written for a command line name its `options`, which are given by their keys.
-    fn in_options(mut self, options: &[(&str, &str)]) -> Self {
+    pub fn in_options(mut self, options: &[(&str, &str)]) -> Self {
         let text = self
             .sources
             .first()

@@ -27,7 +27,7 @@ mod tests {
     use super::*;
     use crate::yaml;
     use crate::yaml::{Content, Node};
-    use crate::{Overrides, load};
+    use crate::{Changes, load};
 
     const REFERENCE: &str = include_str!("../../workloads/reference.yaml");
 
@@ -85,9 +85,10 @@ mod tests {
 
     /// `tests/cli/promises/` gates these workloads against baselines of the releases.
     #[test]
-    fn the_gated_workloads_use_every_released_key_of_the_embedded_server() {
+    fn the_gated_workloads_use_every_key_of_the_embedded_server() {
         const FOR_OTHER_SERVERS: &str = "allow args ca certificate client_name cluster directives endpoint env match password_env postgres \
             program protocol query scale sentinels server_name spawn tls up_to url";
+        const ONLY_FOR_WORDING: [&str; 3] = ["labels", "metrics", "variants"];
         fn remove_used(value: &Value, unused: &mut BTreeSet<String>) {
             for (key, inner) in value.as_object().into_iter().flatten() {
                 unused.remove(key);
@@ -109,13 +110,8 @@ mod tests {
             let text = std::fs::read_to_string(file.unwrap()).unwrap();
             remove_used(&json_of(&yaml::read(&text, 0).unwrap()), &mut unused);
         }
-        let unreleased =
-            std::fs::read_to_string(format!("{fixtures}/unreleased/fields.txt")).unwrap();
-        for line in unreleased
-            .lines()
-            .filter(|line| line.starts_with("workload "))
-        {
-            unused.remove(line.rsplit('.').next().unwrap());
+        for key in ONLY_FOR_WORDING {
+            unused.remove(key);
         }
         unused.retain(|key| !FOR_OTHER_SERVERS.split(' ').any(|other| other == key));
         assert_eq!(unused, BTreeSet::new());
@@ -124,7 +120,7 @@ mod tests {
     /// Removing a line that is marked `(default…)` from `reference.yaml` does not change the plan of that workload.
     #[test]
     fn the_defaults_of_the_reference_are_the_defaults() {
-        let whole = load("workloads/reference.yaml", REFERENCE, &Overrides::default()).unwrap();
+        let whole = load("workloads/reference.yaml", REFERENCE, &Changes::default()).unwrap();
         let lines: Vec<&str> = REFERENCE.lines().collect();
         let is_default = |line: &str| {
             line.split_once('#').is_some_and(|(key, comment)| {
@@ -145,7 +141,7 @@ mod tests {
             let without = load(
                 "workloads/reference.yaml",
                 &rest.join("\n"),
-                &Overrides::default(),
+                &Changes::default(),
             )
             .unwrap();
             assert_eq!(without, whole, "left out: {}", lines[index]);

@@ -428,7 +428,7 @@ mod tests {
             let yaml = format!(
                 "target: {{ endpoint: {{ {settings} }} }}\nkeys: {{ count: 1 }}\nphases: [save]"
             );
-            let overrides = crate::Overrides {
+            let overrides = crate::Changes {
                 target: target.map(str::to_owned),
                 ..Default::default()
             };

@@ -24,7 +24,6 @@ pub struct Allowance {
 /// How much worse a metric may be.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Amount {
     /// In the base unit of the metric.
     Absolute(f64),
@@ -32,9 +31,8 @@ pub enum Amount {
     Relative(f64),
 }
 
-#[easy_ext::ext(AmountExt)]
-pub impl Amount {
-    fn format(self, unit: Unit) -> String {
+impl Amount {
+    pub fn format(self, unit: Unit) -> String {
         match self {
             Self::Absolute(most) => unit.format(most),
             Self::Relative(share) => format::percent(share),
@@ -42,7 +40,7 @@ pub impl Amount {
     }
 
     /// The largest change for the worse as a share of the value `baseline`.
-    fn share_of(self, baseline: f64) -> f64 {
+    pub fn share_of(self, baseline: f64) -> f64 {
         match self {
             Self::Absolute(most) => most / baseline,
             Self::Relative(share) => share,
@@ -50,7 +48,7 @@ pub impl Amount {
     }
 
     /// The largest change for the worse from the value `baseline`.
-    fn beside(self, baseline: f64) -> f64 {
+    pub fn beside(self, baseline: f64) -> f64 {
         match self {
             Self::Absolute(most) => most,
             Self::Relative(share) => share * baseline.abs(),

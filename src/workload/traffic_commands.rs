@@ -1,6 +1,5 @@
 //! The commands with which a `traffic` phase reads and writes the keys of each data type.
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{
     Argument, ArgumentPart, Effect, FollowUp, FollowUpCondition, KeyRequest, KeyType, Meaning,
     Operation, SpaceTraffic, Ttl,

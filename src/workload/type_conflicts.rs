@@ -2,8 +2,6 @@
 
 use std::ops::Range;
 
-use cachebench_model::OperationExt as _;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::command_table::{KeyType, Write};
 use cachebench_model::plan::{Argument, Effect, KeyChoice, Load, Operation, Plan, chain};
 

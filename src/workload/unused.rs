@@ -31,14 +31,6 @@ pub(super) fn add_for_example(plan: &mut Plan, path: &str) {
     );
 }
 
-/// Adds the warning that `plan` is that of an example's earlier version.
-pub fn add_for_earlier_example(plan: &mut Plan) {
-    let text = format!(
-        "{EXAMPLE}earlier version is used, because the current one does not fit your options"
-    );
-    plan.change_all(|own| own.warnings.push(text.clone()));
-}
-
 /// The warnings of `plan` about such values.
 pub fn warnings(plan: &Plan) -> impl Iterator<Item = &str> {
     let all = plan.warnings.iter().map(String::as_str);
@@ -53,14 +45,18 @@ pub fn reason<'a>(plan: &'a Plan, option: &str) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Overrides, load};
+    use crate::{Changes, load};
+    use crate::{Edit, Setting};
 
     #[test]
     fn a_replaced_value_is_found_by_its_option() {
-        let overrides = Overrides {
-            seed: Some(8),
-            set: vec!["seed=4".to_owned(), "keys=5".to_owned()],
-            ..Overrides::default()
+        let overrides = Changes {
+            edits: vec![
+                Edit::set("--set", Setting::Path, "seed=4"),
+                Edit::set("--set", Setting::Path, "keys=5"),
+                Edit::new("--seed", Setting::Seed, vec!["8".to_owned()]),
+            ],
+            ..Changes::default()
         };
         let plan = load("w.yaml", "keys: 9\nphases: [ save ]", &overrides).unwrap();
         let why = "--seed replaces it; remove one of the two";

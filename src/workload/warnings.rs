@@ -13,7 +13,6 @@ use cachebench_model::plan::{
     SizeDistribution, Target, TraceFormat, Values, Variant,
 };
 use cachebench_model::{Family, PolicyKind};
-use cachebench_model::{GeneratedValuesExt as _, OperationExt as _};
 use cachebench_support::words;
 
 const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;

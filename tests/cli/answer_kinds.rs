@@ -1,11 +1,12 @@
 //! Answers, verdicts and warnings for workloads in which the obvious figure misleads.
 
-use cachebench::recording::model::{PhaseRecord, Recording};
-use cachebench::recording::write;
-use cachebench::report::Figures;
-use cachebench::runner::{NoObserver, StopFlag};
-use cachebench::stats::format::percent;
-use cachebench::workload;
+use cachebench_files::write;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::recording::records::{PhaseRecord, Recording};
+use cachebench_model::stats::format::percent;
+use cachebench_report::Figures;
+use cachebench_runner::NoObserver;
+use cachebench_workload as workload;
 
 use crate::tool::{Ending, Place, cachebench};
 
@@ -14,7 +15,7 @@ pub(crate) fn run(yaml: &str) -> Recording {
     let plan = workload::parse(yaml).unwrap_or_else(|problems| panic!("{problems}"));
     let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     phases(&mut recording).for_each(|phase| phase.client_delayed_s = 0.0);
-    (recording.warnings, recording.doubts) = (Vec::new(), Vec::new());
+    recording.warnings.clear();
     recording
 }
 
@@ -27,7 +28,7 @@ fn phases(recording: &mut Recording) -> impl Iterator<Item = &mut PhaseRecord> {
 }
 
 fn answer(recording: &Recording) -> String {
-    Figures::of(recording).answer
+    Figures::new(recording).answer
 }
 
 /// Two policies in two phases, with these hits of 1,000 reads.
@@ -88,7 +89,7 @@ fn chance_errors_and_an_early_end_make_no_winner() {
         answer(&refusing),
         "The hit ratio was 48% with allkeys-lfu. allkeys-lru refused writes (OOM), and is therefore not ranked."
     );
-    recording.outcome = cachebench::recording::model::Outcome::Interrupted;
+    recording.outcome = cachebench_model::recording::records::Outcome::Interrupted;
     assert!(
         answer(&recording)
             .starts_with("The run ended early, so these figures are incomplete. The hit ratio was")
@@ -298,7 +299,7 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
         last.throughput,
     ) = (100.0, 70.0, 1, 2.0);
     let open = |recording: &Recording| -> Vec<bool> {
-        let rows = Figures::of(recording).expectations.into_iter();
+        let rows = Figures::new(recording).expectations.into_iter();
         rows.map(|one| one.observed.starts_with("inconclusive"))
             .collect()
     };
@@ -333,7 +334,7 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
     );
     // A server that takes the cores itself is a result.
     phases(&mut starved).last().unwrap().server_cpu_s = Some(60.0 * f64::from(idle.machine.cores));
-    let rows = Figures::of(&starved).expectations;
+    let rows = Figures::new(&starved).expectations;
     assert!(!rows[0].observed.starts_with("inconclusive"));
 }
 
@@ -346,9 +347,9 @@ fn a_warning_names_its_repetitions_once() {
         &StopFlag::new(),
     )
     .unwrap();
-    let full: Vec<&String> = recording
-        .warnings
-        .iter()
+    let full: Vec<String> = recording
+        .warning_sentences()
+        .into_iter()
         .filter(|one| one.contains("rejected writes"))
         .collect();
     assert_eq!(full.len(), 1, "{full:?}");

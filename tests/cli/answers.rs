@@ -3,11 +3,14 @@
 use std::fs;
 use std::path::Path;
 
-use cachebench::recording::model::{PhaseRecord, Recording, Repetition};
-use cachebench::report::Figures;
-use cachebench::runner::{NoObserver, StopFlag};
-use cachebench::stats::format::{count, percent, seconds, short};
-use cachebench::workload::{self, Overrides};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition};
+use cachebench_model::stats::format::{count, percent, seconds, short};
+use cachebench_report::Figures;
+use cachebench_runner::NoObserver;
+use cachebench_workload as workload;
+use cachebench_workload::Changes;
+use cachebench_workload::{Edit, Setting};
 use serde_json::{Value, json};
 
 /// Divides counts from 200 on by `divisor`, and times in seconds by 4.
@@ -43,9 +46,12 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("workloads/{name}.yaml"));
     let text = fs::read_to_string(&path).unwrap();
     let text = shrunk(text.split("\nexpect:").next().unwrap(), divisor);
-    let overrides = Overrides {
-        set: set.iter().map(|one| (*one).to_owned()).collect(),
-        ..Overrides::default()
+    let overrides = Changes {
+        edits: set
+            .iter()
+            .map(|text| Edit::set("--set", Setting::Path, text))
+            .collect(),
+        ..Changes::default()
     };
     let beside = |name: &str| Ok(fs::read_to_string(path.with_file_name(name)).unwrap());
     let plan = workload::load_with_files(
@@ -67,7 +73,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     repetitions
         .flat_map(|one| &mut one.phases)
         .for_each(|phase| phase.client_delayed_s = 0.0);
-    let answer = Figures::of(&recording).answer;
+    let answer = Figures::new(&recording).answer;
     assert!(answer.chars().count() <= 7 * 80, "{answer}");
     crate::one_answer::must_agree(&recording);
     let findings = findings_of(&recording);
@@ -80,7 +86,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
 
 pub(crate) fn findings_of(recording: &Recording) -> Vec<Value> {
     let place = crate::tool::Place::with("");
-    cachebench::recording::write::write_recording(recording, place.folder()).unwrap();
+    cachebench_files::write::write_recording(recording, place.folder()).unwrap();
     let output = place.must_end(0, "report . --output-format json").stdout;
     let output: Value = serde_json::from_str(&output).unwrap();
     output["findings"].as_array().unwrap().clone()

@@ -145,7 +145,7 @@ fn a_policy_that_nobody_chose_is_named_if_it_rejects_writes() {
             "{}",
             ending.stdout
         );
-        let warnings = place.recording().warnings;
+        let warnings = place.recording().warning_sentences();
         warnings
             .iter()
             .any(|one| one.contains("sets no `maxmemory-policy`"))

@@ -354,23 +354,14 @@ fn each_job_restores_its_own_baseline() {
         ("", ("GITHUB_JOB", "redis")),
         ("", ("GITHUB_JOB", "valkey")),
     ];
-    let mut entries = vec![format!("cachebench-{WORKLOAD}-{COMMIT}-1-1")];
     let restored = |entries: &[String], arguments: &str, variable| {
         let keys = job.keys("Restore the baseline", arguments, variable);
         keys.iter()
             .find_map(|key| entries.iter().rposition(|entry| entry.starts_with(key)))
     };
-    assert_eq!(
-        restored(&entries, "--shard 2/2", plain),
-        Some(0),
-        "the entry of an earlier version"
-    );
-    entries.extend(
-        jobs.map(|(arguments, variable)| {
-            job.keys("Keep the baseline", arguments, variable).remove(0)
-        }),
-    );
-    for (entry, (arguments, variable)) in (1..).zip(jobs) {
+    let entries = jobs
+        .map(|(arguments, variable)| job.keys("Keep the baseline", arguments, variable).remove(0));
+    for (entry, (arguments, variable)) in (0..).zip(jobs) {
         let arguments = arguments.replace("32768", "32771");
         let judged =
             format!("{arguments} --tolerance hit_ratio=1% --objective='p99 < 2ms' --strict");
@@ -394,7 +385,6 @@ fn a_baseline_of_another_job_is_named_and_one_of_another_workload_is_dropped() {
             ("KEY", key.as_str()),
             ("ANY", &any),
             ("SAME_MATRIX", &same_job),
-            ("MATRIX", "null"),
         ];
         job.step("Check the restored baseline", &environment)
             .must_be(0, &[]);
@@ -407,7 +397,6 @@ fn a_baseline_of_another_job_is_named_and_one_of_another_workload_is_dropped() {
         restored(&format!("arguments-1-job-2-{COMMIT}-1-1")),
         (Some(0), false)
     );
-    assert_eq!(restored(&format!("{COMMIT}-1-1")), (Some(0), false));
     assert_eq!(
         restored(&format!("arguments-7-job-2-{COMMIT}-1-1")),
         (Some(0), true)

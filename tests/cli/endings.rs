@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use cachebench::recording::model::Outcome;
+use cachebench_model::recording::records::Outcome;
 
 use crate::tool::{Ending, Place, cachebench};
 

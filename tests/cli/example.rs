@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cachebench::recording::model::{Recording, VariantRecord};
-use cachebench::runner::{NoObserver, StopFlag};
-use cachebench::{recording, report, workload};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_report as report;
+use cachebench_runner::NoObserver;
+use cachebench_workload as workload;
 
 const RENEW: &str =
     "renew it with `cargo run --release -- run workloads/lru_flood.yaml --out reports/example`";
@@ -15,7 +17,8 @@ fn in_project(path: &str) -> PathBuf {
 }
 
 fn kept_recording() -> Recording {
-    recording::read::read(&in_project("reports/example")).unwrap_or_else(|error| panic!("{error}"))
+    cachebench_stored::read::read(&in_project("reports/example"))
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// The results of the first repetition that do not depend on the speed of the machine.

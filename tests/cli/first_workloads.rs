@@ -125,25 +125,8 @@ expect: [ read.hit_ratio >= 70% ]",
 }
 
 #[test]
-fn a_gate_runs_an_example_as_the_release_of_its_baseline_had_it() {
-    let place = Place::with(include_str!(
-        "../../src/workload/earlier_examples/zipf_read.yaml"
-    ));
-    let short = "--set keys.count=100 --set phases.mix.for=200ms --set phases.mix.rate=100/s --set expect=[]";
-    place.must_end(0, &format!("run workload.yaml {short} --out out"));
-    let gate = format!("gate zipf_read {short} --baseline out --objective mix.errors==0");
-    place.must_end(2, &gate);
-    let file = place.out().join("recording.json");
-    let mut baseline: serde_json::Value =
-        serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
-    baseline["behaviour"] = 5.into();
-    std::fs::write(file, baseline.to_string()).unwrap();
-    place.must_end(0, &gate);
-}
-
-#[test]
 fn guessed_lines_work_or_lead_to_one_that_does() {
-    let line = "simulate --keys 1k --value-size 100 --memory 8mb";
+    let line = "simulate --keys 1k --value-size 100 --capacity 8mb";
     let printed = Place::with("").must_end(0, &format!("{line} --print-workload"));
     let place = Place::with(&printed.stdout.replace("count: 1M", "count: 1k"));
     let json = place

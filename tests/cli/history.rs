@@ -205,7 +205,7 @@ fn metrics_are_exported_in_the_formats_of_both_services() {
         .as_f64()
         .unwrap();
 
-    let bencher = parsed(&place, "export one --to bencher");
+    let bencher = parsed(&place, "export one --service bencher");
     assert_eq!(bencher["w/read"]["hit-ratio"], json!({ "value": 75.0 }));
     let mean_ns = bencher["w/read"]["latency"]["value"].as_f64().unwrap();
     assert!(
@@ -222,7 +222,7 @@ fn metrics_are_exported_in_the_formats_of_both_services() {
     }
 
     let names = |tool: &str| -> Vec<String> {
-        let entries = parsed(&place, &format!("export one --to {tool}"));
+        let entries = parsed(&place, &format!("export one --service {tool}"));
         let entries = entries.as_array().unwrap().iter();
         let complete =
             entries.inspect(|one| assert!(one["unit"].is_string() && one["value"].is_number()));
@@ -240,7 +240,7 @@ fn metrics_are_exported_in_the_formats_of_both_services() {
     );
     let wrong_way = place.must_end(
         2,
-        "export one --to customSmallerIsBetter --metric read.hit_ratio",
+        "export one --service customSmallerIsBetter --metric read.hit_ratio",
     );
     assert!(wrong_way.stderr.contains("use --to customBiggerIsBetter"));
 }

@@ -384,11 +384,20 @@ fn incomparable_recordings_are_rejected_unless_allowed() {
     let refused = folder.run(&["compare", "a", "b", "--out", "c"]);
     assert_eq!(code(&refused), 2);
     assert!(
-        told(&refused).contains("seed: 42 and 7") && told(&refused).contains("--allow seed"),
+        told(&refused).contains("seed: 42 and 7")
+            && told(&refused).contains("--allow-different seed"),
         "{}",
         told(&refused)
     );
-    let allowed = folder.run(&["compare", "a", "b", "--out", "c", "--allow", "seed"]);
+    let allowed = folder.run(&[
+        "compare",
+        "a",
+        "b",
+        "--out",
+        "c",
+        "--allow-different",
+        "seed",
+    ]);
     assert_eq!(code(&allowed), 0, "{allowed:?}");
     assert!(String::from_utf8_lossy(&allowed.stdout).contains("seed 7 instead of 42"));
     assert!(folder.path("c/compare.html").is_file());

@@ -1,6 +1,6 @@
 //! The traffic that key spaces describe: its hit ratios are those of closed formulas, and a real server stores what the file says.
 
-use cachebench::workload;
+use cachebench_workload as workload;
 use redis::Commands;
 
 use crate::common::{Kind, Server, wait_while_running};

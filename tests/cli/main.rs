@@ -43,7 +43,6 @@ mod metrics;
 mod mishaps;
 mod modes;
 mod network;
-mod old_paths;
 mod one_answer;
 mod one_comparison;
 mod one_line;

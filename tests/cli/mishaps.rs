@@ -7,12 +7,14 @@ use std::process::{Child, Command};
 use std::thread;
 use std::time::Duration;
 
-use cachebench::gate::ab_decision::Verdict;
-use cachebench::recording::model::{Outcome, Recording};
-use cachebench::recording::read;
-use cachebench::runner::ab_test::{AbProgress, AbTest, Timing, contest};
-use cachebench::runner::{RunError, StopFlag};
-use cachebench::workload;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_runner::RunError;
+use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use cachebench_stored::read;
+use cachebench_verdicts::gate::ab::Rules;
+use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_workload as workload;
 
 use crate::common::wait::Deadline;
 use crate::common::wait_while_running;
@@ -203,6 +205,7 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
     let plan = workload::parse(yaml).expect("a workload without flaws");
     let length = Duration::from_millis(2);
     let subject = AbTest {
+        traces: &Default::default(),
         baseline: &plan,
         candidate: &plan,
         variant: 0,
@@ -215,17 +218,23 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
     };
     let stopped_after = |wanted: usize| {
         let interrupt = StopFlag::new();
-        let mut observer = |course: AbProgress<'_>| match course {
+        let observer = |course: AbProgress<'_>| match course {
             AbProgress::Launching { .. } if wanted == 0 => interrupt.pull(),
             AbProgress::Measured { pairs, .. } if pairs == wanted => interrupt.pull(),
             _ => {}
         };
-        contest(&subject, &mut observer, &interrupt)
+        measure(
+            &subject,
+            &Rules::default(),
+            None,
+            &mut |progress, _| observer(progress),
+            &interrupt,
+        )
     };
     let kept = stopped_after(3).expect("three pairs");
-    assert_eq!(kept.outcome, Outcome::Interrupted);
-    assert_eq!((kept.pairs.len(), kept.decision.pairs), (3, 3));
-    assert_eq!(kept.decision.overall(), Verdict::CannotTell);
+    assert_eq!(kept.contested.outcome, Outcome::Interrupted);
+    assert_eq!((kept.contested.pairs.len(), kept.judgement.pairs), (3, 3));
+    assert_eq!(kept.judgement.overall(), Verdict::CannotTell);
     assert!(matches!(stopped_after(0), Err(RunError::Interrupted)));
 }
 
@@ -332,9 +341,7 @@ fn holds_a_recording(folder: &Path) -> bool {
         .map(|entry| entry.expect("an entry").path());
     entries.into_iter().any(|path| match path.is_dir() {
         true => holds_a_recording(&path),
-        false => {
-            path.ends_with("recording.json") && cachebench::recording::read::read(&path).is_ok()
-        }
+        false => path.ends_with("recording.json") && cachebench_stored::read::read(&path).is_ok(),
     })
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use cachebench::recording::model::Recording;
-use cachebench::report::{self, Figures};
-use cachebench::workload::plan::{ClockKind, Target};
+use cachebench_model::plan::{ClockKind, Target};
+use cachebench_model::recording::records::Recording;
+use cachebench_report as report;
+use cachebench_report::Figures;
 
 use crate::answer_kinds::{output, run};
 use crate::tool::{Ending, cachebench};
@@ -62,12 +63,12 @@ fn a_table_is_told_from_sentences() {
 }
 
 pub(crate) fn answer(recording: &Recording) -> String {
-    Figures::of(recording).answer
+    Figures::new(recording).answer
 }
 
 /// Finds each figure of the answer and of the tiles in the first table of each format.
 pub(crate) fn must_agree(recording: &Recording) {
-    let figures = Figures::of(recording);
+    let figures = Figures::new(recording);
     let mut asked = recording.clone();
     for question in [
         "",
@@ -81,7 +82,7 @@ pub(crate) fn must_agree(recording: &Recording) {
         assert_eq!(answer(&asked), figures.answer);
     }
     let folder = tempfile::tempdir().unwrap();
-    let file = cachebench::recording::write::write_recording(recording, folder.path()).unwrap();
+    let file = cachebench_files::write::write_recording(recording, folder.path()).unwrap();
     let markdown = Ending::of(
         cachebench()
             .arg("report")
@@ -215,7 +216,7 @@ fn a_result_of_the_set_up_says_so() {
 #[test]
 fn the_flood_says_why_lru_is_close_to_chance() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("reports/example");
-    let told = answer(&cachebench::recording::read::read(&folder).unwrap());
+    let told = answer(&cachebench_stored::read::read(&folder).unwrap());
     assert!(
         told.contains("little better than random eviction, because it compares only a sample"),
         "{told}"
@@ -281,7 +282,7 @@ fn a_comparison_shows_each_measured_phase_in_order() {
         "{KEYS}compare: {{ maxmemory-policy: [allkeys-lru, allkeys-lfu] }}\nphases: [ save: {{ keys: 0..20 }}, \
          read: {{ name: before, keys: 0..20 }}, read: {{ name: crawl }}, read: {{ name: after, keys: 0..40 }} ]"
     ));
-    let text = report::text::summary(&recording, &Figures::of(&recording), 80);
+    let text = report::text::summary(&recording, &Figures::new(&recording), 80);
     assert!(
         text.contains("before  crawl  after") && text.contains("allkeys-lru    100%    20%    50%"),
         "{text}"

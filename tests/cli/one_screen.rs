@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use cachebench::recording::model::Recording;
-use cachebench::recording::write::write_recording;
+use cachebench_files::write::write_recording;
+use cachebench_model::recording::records::Recording;
 
 use crate::screen::{command, sent_to_terminal};
 use crate::tool::Place;

@@ -213,7 +213,7 @@ fn check_time_axes(browser: &mut Browser, results: &Path) {
     let [x, y]: [f64; 2] =
         serde_json::from_value(browser.evaluate("probe.across('timeline', 1)")).unwrap();
     browser.hover([x + 2.0, y]);
-    let recording = cachebench::recording::read::read(results).unwrap();
+    let recording = cachebench_stored::read::read(results).unwrap();
     let repetition = &recording.variants[0].repetitions[0];
     let last = &repetition.phases[1];
     let ended = recording.started_at.parse::<jiff::Timestamp>().unwrap()
@@ -290,12 +290,14 @@ fn check_links(browser: &mut Browser) {
 fn check_switches_and_downloads(browser: &mut Browser, folder: &Path) {
     const PLOT: &str = "hit_ratio_by_size";
     assert_eq!(plots(browser)[0], PLOT);
-    let recording = cachebench::recording::read::read(&folder.join("simulated")).unwrap();
+    let recording = cachebench_stored::read::read(&folder.join("simulated")).unwrap();
     let hit_ratio = |policy: &str| {
         let mut variants = recording.variants.iter().rev();
         let variant = variants.find(|one| one.label.contains(policy)).unwrap();
         let phase = &variant.repetitions[0].phases[0];
-        cachebench::stats::format::percent(phase.hits as f64 / (phase.hits + phase.misses) as f64)
+        cachebench_model::stats::format::percent(
+            phase.hits as f64 / (phase.hits + phase.misses) as f64,
+        )
     };
     let tip = |browser: &mut Browser| {
         let place = place_of_values(browser, PLOT);

@@ -297,7 +297,7 @@ fn reads_on_replicas_are_traffic_and_replicated_writes_are_not() {
     let (place, mut writer, mut reader, mut number) =
         (Place::with(""), master.connect(), replica.connect(), 0);
     let line = format!(
-        "capture {} --for 8s --rate 300 --with-log --out keys.json",
+        "capture {} --for 8s --keys-per-second 300 --with-log --out keys.json",
         master.url()
     );
     // The master serves a hit, and the replica two hits and a miss.

@@ -89,7 +89,7 @@ fn the_commands_with_which_clients_connect_cause_no_warning() {
         ["HELLO", "AUTH", "SHUTDOWN"].map(|name| format!("1700000020.0 [0 c] \"{name}\"\n"));
     save(&place, "a.txt", log(0, "a") + &others.concat());
     Ending::of(&mut place.run()).must_be(0, &[]);
-    let warnings = place.recording().warnings.concat();
+    let warnings = place.recording().warning_sentences().concat();
     assert!(warnings.contains("(SHUTDOWN 1)"), "{warnings}");
 }
 

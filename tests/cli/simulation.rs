@@ -279,11 +279,11 @@ fn times_follow_for_and_speed_and_ramps_and_parallel_phases() {
 fn a_setting_that_depends_on_the_speed_of_a_server_is_named() {
     let place = with_log(&REPLAY.replace("file", "for: 1s, file"), ["0 0 GET a"]);
     place.must_end(0, "simulate workload.yaml --out out");
-    let warnings = place.recording().warnings.concat();
+    let warnings = place.recording().warning_sentences().concat();
     assert!(warnings.contains("write `limit` instead"), "{warnings}");
     let place = Place::with("keys: { count: 9 }\nphases: [ read: { for: 10ms } ]");
     reads(&place, "simulate", "--capacity 9");
-    assert!(place.recording().warnings[0].starts_with("`for`"));
+    assert!(place.recording().warning_sentences()[0].starts_with("`for`"));
 }
 
 #[test]

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use crate::common::wait::limit_blocking;
-use cachebench::recording::model::Recording;
-use cachebench::recording::read;
+use cachebench_model::recording::records::Recording;
+use cachebench_stored::read;
 
 /// A temporary folder that contains a workload.
 pub(crate) struct Place {

@@ -6,7 +6,7 @@ const READS: &str = "keys: 200\nphases: [ read: { on_miss: set, count: 400 } ]";
 
 fn labels(place: &Place, line: &str) -> Vec<String> {
     place.must_end(0, &format!("{line} --out out"));
-    let recording = cachebench::recording::read::read(&place.folder().join("out")).unwrap();
+    let recording = cachebench_stored::read::read(&place.folder().join("out")).unwrap();
     recording
         .variants
         .into_iter()

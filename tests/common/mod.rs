@@ -24,9 +24,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use cachebench::recording::model::Recording;
-use cachebench::runner::{self, Observer, RunError, StopFlag};
-use cachebench::workload::plan::Plan;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::Recording;
+use cachebench_runner as runner;
+use cachebench_runner::{Observer, RunError};
 
 /// How long a starting server may take until it replies to PING. This is enough for a machine that runs other tests at
 /// the same time.
@@ -44,7 +46,7 @@ pub(crate) fn run_plan(
     interrupt: &StopFlag,
 ) -> Result<Recording, RunError> {
     wait::limit_blocking();
-    runner::run(plan, Vec::new(), observer, interrupt)
+    runner::run(plan, &Default::default(), Vec::new(), observer, interrupt)
 }
 
 /// A server program that tests and benchmarks can start.

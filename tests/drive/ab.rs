@@ -4,14 +4,15 @@
 
 use std::time::Duration;
 
-use cachebench::gate::AbResult;
-use cachebench::gate::ab::{AbMetric, Amount, Judgement, Rules};
-use cachebench::gate::ab_decision::Verdict;
-use cachebench::recording::model::Outcome;
-use cachebench::runner::ab_test::{AbProgress, AbTest, Timing, measure};
-use cachebench::runner::{RunError, StopFlag};
-use cachebench::workload;
-use cachebench::workload::plan::{Address, Endpoint, Plan, Target};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Address, Endpoint, Plan, Target};
+use cachebench_model::recording::records::Outcome;
+use cachebench_runner::RunError;
+use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use cachebench_verdicts::gate::AbResult;
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, Judgement, Rules};
+use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_workload as workload;
 use embedded_server::server::fault_injection::{Fault, Rule};
 use embedded_server::{Config, Handle, Options, Server};
 
@@ -69,6 +70,7 @@ fn tested(
 ) -> Result<AbResult, RunError> {
     common::wait::limit_blocking();
     let test = AbTest {
+        traces: &Default::default(),
         baseline,
         candidate,
         variant: 0,

@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use cachebench::report::{Figures, text};
-use cachebench::runner::Event;
+use cachebench_report::{Figures, text};
+use cachebench_runner::Event;
 
 use crate::common::Server;
 use crate::common::command_stats::command_stats;
@@ -109,7 +109,7 @@ phases:
 }
 
 /// Returns the number of SET requests that do not follow a miss.
-fn sets_drawn(phase: &cachebench::recording::model::PhaseRecord) -> u64 {
+fn sets_drawn(phase: &cachebench_model::recording::records::PhaseRecord) -> u64 {
     20_000 - phase.operations_by_kind["get"] - phase.operations_by_kind["exists"]
 }
 
@@ -152,7 +152,7 @@ phases: [ save: { keys: all }, mix: { operations: { incr: 50%, llen: 50% }, coun
     assert_eq!(mix.errors["WRONGTYPE"], mix.operations_by_kind["llen"]);
     let why = "ERR value is not an integer or out of range";
     assert_eq!(mix.unspecific_error.as_deref(), Some(why));
-    let figures = Figures::of(&recording);
+    let figures = Figures::new(&recording);
     let summary = text::summary(&recording, &figures, 80).replace('\n', " ");
     assert!(
         summary.contains(&format!("({why} and WRONGTYPE)")),

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use cachebench::recording::application::ApplicationRecord;
-use cachebench::recording::model::{Outcome, PhaseRecord, Recording};
-use cachebench::runner::RunError;
-use cachebench::workload;
+use cachebench_model::recording::application::ApplicationRecord;
+use cachebench_model::recording::records::{Outcome, PhaseRecord, Recording};
+use cachebench_runner::RunError;
+use cachebench_workload as workload;
 
 use super::{assert_closed, run};
 

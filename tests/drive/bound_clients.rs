@@ -1,7 +1,7 @@
 //! Tests clients that are bound to the masters of a cluster, as those of redis-benchmark and memtier_benchmark are.
 
-use cachebench::recording::model::{Outcome, Recording};
-use cachebench::workload;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_workload as workload;
 
 use crate::cluster::{at_endpoint, cluster};
 use crate::{assert_closed, phases, run};

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use cachebench::recording::model::Recording;
-use cachebench::runner::Event;
-use cachebench::workload;
-use cachebench::workload::{Overrides, load};
+use cachebench_model::recording::records::Recording;
+use cachebench_runner::Event;
+use cachebench_workload as workload;
+use cachebench_workload::{Changes, load};
 
 use crate::common::wait::wait_until;
 use crate::common::{Kind, Server};
@@ -38,7 +38,7 @@ phases: [ replay: {{ file: trace, format: csv, columns: {{ key: id, size: size }
 "
     );
     let file = folder.path().join("workload.yaml").display().to_string();
-    let plan = load(&file, &yaml, &Overrides::default()).expect("a workload without flaws");
+    let plan = load(&file, &yaml, &Changes::default()).expect("a workload without flaws");
     let mut fitting = 0;
     let recording = run(&plan, |event| {
         if let Event::Calibrated { fitting_keys, .. } = event {
@@ -62,11 +62,11 @@ fn a_capacity_above_the_number_of_keys_is_reported_as_written() {
     assert!(fitting.abs_diff(2000) <= 9, "{fitting}");
     assert!(
         !recording
-            .warnings
+            .warning_sentences()
             .iter()
             .any(|text| text.contains("capacity")),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -247,8 +247,8 @@ compare: {{ maxmemory-policy: [noeviction, allkeys-lru] }}
     );
     let recording = run(&workload::parse(&yaml).expect("a workload"), |_| ()).expect("a recording");
     let told: Vec<_> = recording
-        .warnings
-        .iter()
+        .warning_sentences()
+        .into_iter()
         .filter(|text| text.contains("but `capacity` asks for"))
         .collect();
     assert!(

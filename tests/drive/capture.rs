@@ -7,8 +7,8 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
-use cachebench::capture::rdb;
-use cachebench::sizing::key_sample::KeySample;
+use cachebench_capture::rdb;
+use cachebench_sizing::sample::key_sample::KeySample;
 
 use crate::common::{Kind, Server, free_port};
 
@@ -101,7 +101,7 @@ fn a_capture_describes_the_keys_and_changes_nothing() {
             continue;
         };
         fill(&server);
-        let (output, sample) = capture(&server, &["--rate", "2000"]);
+        let (output, sample) = capture(&server, &["--keys-per-second", "2000"]);
         assert!(output.status.success(), "{output:?}");
         let sample = sample.expect("a file");
         let foreign: Vec<_> = executed(&server);
@@ -173,7 +173,11 @@ fn a_failed_capture_keeps_the_previous_file() {
     assert_eq!((kept.as_str(), files()), ("precious", 1));
 
     // A slow machine samples fewer keys than this, but the 500 keys that are needed.
-    let output = capture_to(&file, &server.url(), &["--rate", "1000", "--for", "6s"]);
+    let output = capture_to(
+        &file,
+        &server.url(),
+        &["--keys-per-second", "1000", "--for", "6s"],
+    );
     let told = String::from_utf8_lossy(&output.stdout);
     // The server had no traffic, so `plan` needs the figures from the user.
     assert!(
@@ -210,7 +214,7 @@ fn only_the_reads_of_other_clients_count() {
             }
         });
         // With this rate, the capture's own commands are most of the reads that the server counts.
-        let (output, sample) = capture(&server, &["--rate", "1000"]);
+        let (output, sample) = capture(&server, &["--keys-per-second", "1000"]);
         drop(stop);
         reader.join().expect("the reads");
         let sample = sample.unwrap_or_else(|| panic!("{output:?}"));
@@ -235,7 +239,7 @@ fn lfu_counters_replace_idle_times() {
         .expect("MSET");
     let (output, sample) = capture(&server, &[]);
     let sample = sample.unwrap_or_else(|| panic!("{output:?}"));
-    let is_counter = |key: &cachebench::sizing::key_sample::SampledKey| {
+    let is_counter = |key: &cachebench_sizing::sample::key_sample::SampledKey| {
         key.idle_s.is_none() && key.frequency.is_some()
     };
     assert!(!sample.sampled.is_empty() && sample.sampled.iter().all(is_counter));

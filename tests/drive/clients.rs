@@ -1,9 +1,9 @@
 //! Tests runs whose requests are sent like those of a client library, and the recovery from failures.
 
-use cachebench::gate::expectations::observed;
-use cachebench::recording::model::{AppliedRecord, Recording};
-use cachebench::workload;
-use cachebench::workload::plan::{Measure, Metric};
+use cachebench_model::plan::{Measure, Metric};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{AppliedRecord, Recording};
+use cachebench_workload as workload;
 
 use crate::{phases, run};
 
@@ -149,7 +149,8 @@ expect: [ ioredis-6: mix.recovery > 0s ]
     let recording = run(&plan, |_| ()).expect("a run");
     let recovery = |variant: usize, measure| {
         let metric = Metric::Phase(0, measure);
-        observed(&plan, metric, &recording.variants[variant])
+        let value = Selector::of(&plan, metric)?.value(&recording.variants[variant]);
+        value.filter(|value| value.is_finite())
     };
     for variant in [0, 1] {
         let repetition = &recording.variants[variant].repetitions[0];

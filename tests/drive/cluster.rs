@@ -5,14 +5,14 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cachebench::loadgen::cluster::Map;
-use cachebench::loadgen::resp::encode::Encoder;
-use cachebench::loadgen::{Access, StopFlag, StoredValue, read_back, run_for_each_key};
-use cachebench::recording::model::{EventRecord, Outcome};
-use cachebench::runner::Event;
-use cachebench::workload;
-use cachebench::workload::plan::{Address, Endpoint, Operation, Plan, Target};
-use cachebench::workload::{Overrides, load};
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::{Access, StopFlag, StoredValue, read_back, run_for_each_key};
+use cachebench_model::plan::{Address, Endpoint, Operation, Plan, Target};
+use cachebench_model::recording::records::{EventRecord, Outcome};
+use cachebench_runner::Event;
+use cachebench_traffic::phase::encode::Encoder;
+use cachebench_workload as workload;
+use cachebench_workload::{Changes, load};
 use embedded_server::cluster::{Cluster, slot};
 use embedded_server::embed::cluster::{ClusterOptions, EmbeddedCluster, NodeView};
 use tempfile::TempDir;
@@ -183,9 +183,9 @@ keys: { count: 1 }
 phases: [save]
 ";
     let endpoint = |url: &str| {
-        let overrides = workload::Overrides {
+        let overrides = workload::Changes {
             target: Some(url.to_owned()),
-            ..workload::Overrides::default()
+            ..workload::Changes::default()
         };
         match workload::load("w.yaml", yaml, &overrides)
             .expect("a workload")
@@ -198,7 +198,7 @@ phases: [save]
     let kept = endpoint("redis://b.invalid");
     assert!(kept.cluster && !kept.allow_flush);
     assert_eq!((&*kept.user, &*kept.password_env), ("ada", "SECRET"));
-    assert_eq!(kept.protocol, workload::plan::Protocol::Resp3);
+    assert_eq!(kept.protocol, cachebench_model::plan::Protocol::Resp3);
     let own = endpoint("redis://:other@b.invalid");
     assert_eq!((&*own.user, &*own.password_env), ("", ""));
 }
@@ -384,9 +384,9 @@ events:
   - { phase: mix, at: 3s, restart: master 1 }
 survival: { groups: { all: 0..500 } }
 ";
-    let overrides = Overrides {
+    let overrides = Changes {
         target: Some(format!("spawn:{}", program.display())),
-        ..Overrides::default()
+        ..Changes::default()
     };
     let plan = load("w.yaml", yaml, &overrides).expect("a workload without flaws");
     let expected = Target::SpawnCluster {
@@ -447,7 +447,7 @@ events: [ { phase: save, at: 1h, kill: master 1 } ]
     .expect("a workload without flaws");
     let recording = run(&plan, |_| ()).expect("a recording");
     let is_about_event = |text: &String| text.contains("`kill master 1` did not happen");
-    let warnings = &recording.warnings;
+    let warnings = &recording.warning_sentences();
     assert!(warnings.iter().any(is_about_event), "{warnings:?}");
 }
 
@@ -711,7 +711,7 @@ phases: [ replay: {{ file: trace, format: ids, on_miss: set }} ]
         cluster.addresses()[0]
     );
     let file = folder.path().join("w.yaml").display().to_string();
-    let plan = workload::load(&file, &yaml, &workload::Overrides::default());
+    let plan = workload::load(&file, &yaml, &workload::Changes::default());
     let plan = plan.unwrap_or_else(|error| panic!("{error}"));
     for _ in 0..2 {
         let recording = run(&plan, |_| ()).expect("a recording");
@@ -818,7 +818,7 @@ survival: { groups: { all: 0..3000 } }
         "{read_back:?}"
     );
     let warned = |text: &String| text.contains("could not be looked up");
-    assert!(recording.warnings.iter().any(warned));
+    assert!(recording.warning_sentences().iter().any(warned));
 }
 
 #[test]
@@ -898,12 +898,13 @@ phases: [ save: { keys: all } ]
     })
     .expect("a recording");
     let nodes = cluster.addresses();
-    let left = recording.warnings.iter();
+    let sentences = recording.warning_sentences();
+    let left = sentences.iter();
     let left: Vec<_> = left.filter(|text| text.contains("may remain")).collect();
     assert!(
         matches!(left[..], [text] if text.contains(&format!("remain on {}:", nodes[1]))),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
     for node in [nodes[0], nodes[2]] {
         // One key may remain: it tells the next run which keys are left to delete.

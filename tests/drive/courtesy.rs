@@ -4,10 +4,11 @@ use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
-use cachebench::recording::model::Outcome;
-use cachebench::runner::{Event, RunError, StopFlag};
-use cachebench::workload::plan::{Plan, Target};
-use cachebench::workload::{Overrides, load};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Plan, Target};
+use cachebench_model::recording::records::Outcome;
+use cachebench_runner::{Event, RunError};
+use cachebench_workload::{Changes, load};
 
 use crate::common::wait_while_running;
 use crate::common::{Kind, Server};
@@ -197,10 +198,10 @@ fn changed_directives_are_restored() {
 
 /// Parses `yaml` as the command line does with `--target` and `--allow`.
 pub(crate) fn plan_with(server: &Server, yaml: &str, file: &str, allow: &[&str]) -> Plan {
-    let overrides = Overrides {
+    let overrides = Changes {
         target: Some(server.url()),
         allow: allow.iter().map(|name| (*name).to_owned()).collect(),
-        ..Overrides::default()
+        ..Changes::default()
     };
     load(file, yaml, &overrides).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -375,7 +376,8 @@ fn a_workload_cannot_run_twice_at_the_same_time() {
     }
     assert_eq!(phases(&recording)[1].hits, 10);
     // The warning about the machine depends on other tests.
-    let mut warnings = recording.warnings.iter();
+    let sentences = recording.warning_sentences();
+    let mut warnings = sentences.iter();
     assert_eq!(
         warnings.find(|one| !one.contains("the machine was too busy")),
         None
@@ -401,7 +403,7 @@ phases: [ save: { keys: all }, pause: 2500ms ]
                 redis::cmd(command).exec(&mut connection).expect(command);
             }
         });
-        let warnings = recording.expect("a recording").warnings;
+        let warnings = recording.expect("a recording").warning_sentences();
         let is_told = |text: &String| text.contains("was emptied during the run");
         warnings.iter().any(is_told)
     };
@@ -471,9 +473,9 @@ fn directives_changed_by_the_owner_are_not_restored() {
     assert_eq!(samples.1, "9");
     let is_told = |text: &String| text.contains("maxmemory-samples changed to \"9\"");
     assert!(
-        recording.warnings.iter().any(is_told),
+        recording.warning_sentences().iter().any(is_told),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -535,9 +537,9 @@ phases: [ save: { keys: all }, mix: { operations: get, for: 1h } ]
     let recording = run(&plan, |_| ()).expect("a recording");
     let is_told = |text: &String| text.contains("maxmemory-samples was restored to \"7\"");
     assert!(
-        recording.warnings.iter().any(is_told),
+        recording.warning_sentences().iter().any(is_told),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
     assert_eq!(keys(&server), [""; 0]);
     let samples: (String, String) = redis::cmd("CONFIG")
@@ -697,8 +699,8 @@ phases: [ save: { keys: all }, read: { keys: all } ]
     .expect("a recording");
     let is_told = |text: &String| text.contains("did not track accesses");
     assert!(
-        recording.warnings.iter().any(is_told),
+        recording.warning_sentences().iter().any(is_told),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }

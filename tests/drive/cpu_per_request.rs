@@ -1,9 +1,9 @@
 //! Tests the server's CPU time per request on each kind of target.
 
-use cachebench::recording::model::Recording;
-use cachebench::workload;
-use cachebench::workload::objectives::{add_objectives, objective};
-use cachebench::workload::plan::Plan;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::Recording;
+use cachebench_workload as workload;
+use cachebench_workload::objectives::{add_objectives, objective};
 
 use crate::cluster::{at_endpoint, cluster};
 use crate::common::program_or_skip;
@@ -20,7 +20,7 @@ expect: [ mix.cpu_per_request < 1s ]
 fn measured(mut plan: Plan) -> (Recording, f64) {
     let objectives =
         objective("--objective", "cpu_per_request < 1ns", &plan).expect("an objective");
-    add_objectives(&mut plan, objectives).expect("no read-back");
+    add_objectives(&mut plan, &objectives).expect("no read-back");
     let recording = run(&plan, |_| ()).expect("a recording");
     let [expected, objective] = recording.expectations.as_slice() else {
         panic!("{:?}", recording.expectations)

@@ -1,9 +1,9 @@
 //! Tests the access statistics in recordings, and that no measured hit ratio exceeds the optimal one.
 
-use cachebench::recording::model::{Drawn, PhaseRecord, Recording};
-use cachebench::recording::packed_columns::unpack_numbers;
-use cachebench::workload;
-use cachebench::workload::plan::{Directive, Target};
+use cachebench_model::plan::{Directive, Target};
+use cachebench_model::recording::packed_columns::unpack_numbers;
+use cachebench_model::recording::records::{Drawn, PhaseRecord, Recording};
+use cachebench_workload as workload;
 
 use crate::common::program_or_skip;
 use crate::{phases, redis, run};

@@ -1,8 +1,8 @@
 //! Tests that a node which hangs delays only its own requests, and that every reply still reaches its request.
 
-use cachebench::recording::model::Outcome;
-use cachebench::runner::Event;
-use cachebench::workload;
+use cachebench_model::recording::records::Outcome;
+use cachebench_runner::Event;
+use cachebench_workload as workload;
 
 use crate::cluster::{at_endpoint, cluster};
 use crate::{assert_closed, phases, run};

@@ -1,8 +1,8 @@
 //! Tests publish/subscribe on the embedded server and on redis-server: every delivery must be counted.
 
-use cachebench::recording::model::{FanOutRecord, Recording};
-use cachebench::runner::Event;
-use cachebench::workload;
+use cachebench_model::recording::records::{FanOutRecord, Recording};
+use cachebench_runner::Event;
+use cachebench_workload as workload;
 
 use crate::common::Server;
 use crate::{Allow, assert_closed, phases, plan_for, run};
@@ -99,10 +99,10 @@ phases: [ fan_out: { channels: 3, subscribers: 7, count: 3k, clients: 2, pipelin
 ",
             Allow::Nothing,
         );
-        if let (cachebench::workload::plan::Target::Endpoint(endpoint), "resp3") =
+        if let (cachebench_model::plan::Target::Endpoint(endpoint), "resp3") =
             (&mut plan.target, protocol)
         {
-            endpoint.protocol = cachebench::workload::plan::Protocol::Resp3;
+            endpoint.protocol = cachebench_model::plan::Protocol::Resp3;
         }
         let recording = run(&plan, |_| ()).expect("a recording");
         let record = fan_out(&recording);
@@ -150,11 +150,11 @@ phases: [ fan_out: { channels: 2, subscribers: 4, count: 20k, rate: 10k/s } ]
     assert!(record.reached < record.expected && record.delivered <= record.reached);
     assert!(
         recording
-            .warnings
+            .warning_sentences()
             .iter()
             .any(|warning| warning.contains("1 subscriber lost")),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -195,12 +195,12 @@ phases: [ fan_out: { channels: 2, subscribers: 5, count: 100k, clients: 3, pipel
     );
     assert_eq!(
         recording
-            .warnings
+            .warning_sentences()
             .iter()
             .any(|one| one.contains("more may be lost")),
         record.undetermined > 0,
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 

@@ -4,9 +4,9 @@ use std::io::{BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
 
-use cachebench::recording::model::Recording;
-use cachebench::runner::RunError;
-use cachebench::workload::{Overrides, load};
+use cachebench_model::recording::records::Recording;
+use cachebench_runner::RunError;
+use cachebench_workload::{Changes, load};
 use redis::Value;
 
 use crate::common::Server;
@@ -97,10 +97,10 @@ fn encode(value: &Value) -> String {
 }
 
 fn fill(url: &str, allow: &[&str]) -> Result<Recording, RunError> {
-    let overrides = Overrides {
+    let overrides = Changes {
         target: Some(url.to_owned()),
         allow: allow.iter().map(|name| (*name).to_owned()).collect(),
-        ..Overrides::default()
+        ..Changes::default()
     };
     let yaml = "{ keys: { count: 50 }, values: { fixed: 10kb }, phases: [save] }";
     run(

@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 
-use cachebench::recording::lost_writes;
-use cachebench::recording::lost_writes::FoundValue;
-use cachebench::recording::model::{Outcome, ReadBackRecord, Recording};
-use cachebench::runner::Event;
-use cachebench::workload;
+use cachebench_files::lost_writes;
+use cachebench_files::lost_writes::FoundValue;
+use cachebench_model::recording::records::{Outcome, ReadBackRecord, Recording};
+use cachebench_runner::Event;
+use cachebench_workload as workload;
 use embedded_server::cluster::{Failover, slot};
 use embedded_server::embed::cluster::EmbeddedCluster;
 

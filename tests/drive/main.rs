@@ -44,10 +44,11 @@ mod simulated;
 mod threads;
 mod trouble;
 
-use cachebench::recording::model::{PhaseRecord, Recording};
-use cachebench::runner::{Event, Observer, RunError, StopFlag};
-use cachebench::workload;
-use cachebench::workload::plan::{Address, Endpoint, Plan, Target};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Address, Endpoint, Plan, Target};
+use cachebench_model::recording::records::{PhaseRecord, Recording};
+use cachebench_runner::{Event, Observer, RunError};
+use cachebench_workload as workload;
 use common::{Kind, Server};
 
 /// Starts redis-server as an external server.

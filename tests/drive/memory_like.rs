@@ -1,6 +1,6 @@
 //! Holds the model of memory against real servers: through the directive `memory-like`, and through estimates from their RDB files.
 
-use cachebench::capture::rdb;
+use cachebench_capture::rdb;
 use redis::{Connection, Pipeline};
 
 use crate::common::wait::wait_until;

@@ -1,7 +1,8 @@
 //! Tests that the rate which cachebench assumes for the virtual clock decides no result in silence.
 
-use cachebench::recording::model::Recording;
-use cachebench::{simulate, workload};
+use cachebench_model::recording::records::Recording;
+use cachebench_simulator as simulate;
+use cachebench_workload as workload;
 
 use crate::run;
 
@@ -9,15 +10,15 @@ use crate::run;
 fn both(yaml: &str) -> [Recording; 2] {
     let plan = workload::parse(yaml).expect("a workload");
     let settings = simulate::variants::of_workload(&plan, None).expect("caches");
-    let simulated = simulate::simulate(&plan, &settings, 1.0, Vec::new());
+    let simulated = simulate::simulate(&plan, &Default::default(), &settings, 1.0, Vec::new());
     [
         run(&plan, |_| ()).expect("a run"),
         simulated.expect("a simulation"),
     ]
 }
 
-fn remarks(recording: &Recording) -> Vec<&String> {
-    let all = recording.warnings.iter();
+fn remarks(recording: &Recording) -> Vec<String> {
+    let all = recording.warning_sentences().into_iter();
     all.filter(|text| text.contains("assumed `nominal_rate`"))
         .collect()
 }

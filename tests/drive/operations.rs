@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use cachebench::recording::model::{PhaseRecord, Recording};
+use cachebench_model::recording::records::{PhaseRecord, Recording};
 
 use crate::common::{Kind, Server};
 use crate::{Allow, assert_closed, phases, plan_for, run};

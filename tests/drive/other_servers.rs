@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use cachebench::recording::model::Outcome;
-use cachebench::workload;
-use cachebench::workload::{Overrides, load};
+use cachebench_model::recording::records::Outcome;
+use cachebench_workload as workload;
+use cachebench_workload::{Changes, load};
 use embedded_server::{Config, Handle, Server};
 
 use crate::{assert_closed, phases, run};
@@ -114,7 +114,7 @@ phases: [save: {{ keys: all, clients: 2 }}, read: {{ keys: all }}]
 survival: {{ groups: {{ all: 0..200 }} }}
 "
     );
-    let plan = load("small.yaml", &yaml, &Overrides::default()).expect("a workload");
+    let plan = load("small.yaml", &yaml, &Changes::default()).expect("a workload");
     let recording = run(&plan, |_| ()).expect("a recording");
     assert_eq!(recording.outcome, Outcome::Complete);
     for phase in phases(&recording) {
@@ -130,9 +130,9 @@ survival: {{ groups: {{ all: 0..200 }} }}
     assert_eq!(recording.server.product(), "unknown server");
     let is_said = |warning: &String| warning.contains("does not answer INFO");
     assert!(
-        recording.warnings.iter().any(is_said),
+        recording.warning_sentences().iter().any(is_said),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -149,7 +149,7 @@ capacity: {{ bytes: 1mb }}
 phases: [save: {{ keys: all }}]
 "
     );
-    let plan = load("small.yaml", &yaml, &Overrides::default()).expect("a workload");
+    let plan = load("small.yaml", &yaml, &Changes::default()).expect("a workload");
     let refusal = run(&plan, |_| ()).expect_err("a refusal").to_string();
     assert!(refusal.contains("its number of keys"), "{refusal}");
 }

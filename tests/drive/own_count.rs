@@ -1,7 +1,7 @@
 //! Tests that a run notices when written keys are gone for a reason that the server does not count, and only then.
 
-use cachebench::recording::model::Recording;
-use cachebench::runner::Event;
+use cachebench_model::recording::records::Recording;
+use cachebench_runner::Event;
 
 use crate::common::Server;
 use crate::common::memcached::Memcached;
@@ -12,7 +12,8 @@ const SAVE: &str =
     "keys: { count: 1000 }\nphases: [ save: { pipeline: 50 }, read: { count: 10 } ]\n";
 
 fn about_keys(recording: &Recording) -> String {
-    let warnings = recording.warnings.iter();
+    let sentences = recording.warning_sentences();
+    let warnings = sentences.iter();
     let about = warnings.filter(|one| one.contains("are gone") || one.contains("may have cost"));
     about.cloned().collect()
 }
@@ -98,7 +99,7 @@ fn a_flush_of_memcached_is_not_taken_for_expiry() {
         return;
     };
     let yaml = format!("name: f\ntarget: '{}'\n{SAVE}", server.url());
-    let plan = cachebench::workload::parse(&yaml).expect("a workload");
+    let plan = cachebench_workload::parse(&yaml).expect("a workload");
     let recording = run(&plan, |event| {
         if matches!(event, Event::PhaseBegan { phase: 1, .. }) {
             server.ask("flush_all\r\n", "OK");

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
-use cachebench::recording::model::{FanOutRecord, Outcome, PhaseRecord, Recording, Repetition};
-use cachebench::recording::read;
+use cachebench_model::recording::records::{
+    FanOutRecord, Outcome, PhaseRecord, Recording, Repetition,
+};
+use cachebench_stored::read;
 
 use crate::common::wait::Deadline;
 use crate::common::wait_while_running;
@@ -431,7 +433,8 @@ expect: [ whole.lost == 0, cut.lost == 0 ]
     assert!(!deliveries[0].is_partial && deliveries[1].is_partial);
     assert_eq!(deliveries[1].lost, 0);
     assert!(deliveries[1].published > 400, "the other parts went on");
-    let mut warnings = recording.warnings.iter();
+    let sentences = recording.warning_sentences();
+    let mut warnings = sentences.iter();
     assert!(warnings.any(|one| one.contains("it is unknown how many deliveries")));
     let held: Vec<_> = recording.expectations.iter().map(|one| one.held).collect();
     assert_eq!(
@@ -602,7 +605,8 @@ phases: [ read: { clients: 2, for: 1s, rate: 200/s } ]
         (whole.parts.len(), whole.variants[0].repetitions.len()),
         (2, 1)
     );
-    let mut warnings = whole.warnings.iter();
+    let sentences = whole.warning_sentences();
+    let mut warnings = sentences.iter();
     assert!(warnings.any(|one| one.contains("repetition 2 is left out")));
     let own = read::read(&folder.path().join("out-part-2-of-2")).expect("a recording");
     assert_eq!((own.parts.len(), own.variants[0].repetitions.len()), (1, 2));
@@ -702,7 +706,11 @@ fn recordings_are_merged_by_hand() {
         assert_eq!(sum.operations, one.operations + other.operations);
         assert!(sum.latency.max_s >= one.latency.max_s.max(other.latency.max_s));
     }
-    let is_warned = |text: &str| sum.warnings.iter().any(|warning| warning.contains(text));
+    let is_warned = |text: &str| {
+        sum.warning_sentences()
+            .iter()
+            .any(|warning| warning.contains(text))
+    };
     assert!(is_warned("ran at the same time for only 0"));
     assert!(!is_warned("different servers"));
     for repeated in [&one, &folders[0].path().join("sum")] {

@@ -3,9 +3,9 @@
 
 use std::process::Command;
 
-use cachebench::recording::model::Recording;
-use cachebench::runner::RunError;
-use cachebench::workload::{Overrides, load};
+use cachebench_model::recording::records::Recording;
+use cachebench_runner::RunError;
+use cachebench_workload::{Changes, load};
 
 use crate::certificates::Certificates;
 use crate::common::{Server, free_port};
@@ -21,7 +21,7 @@ phases:
 /// Runs the workload [`LOAD`] on an endpoint with these settings.
 fn run_on(endpoint: &str) -> Result<Recording, RunError> {
     let yaml = format!("target: {{ endpoint: {endpoint} }}\n{LOAD}");
-    let plan = load("reach.yaml", &yaml, &Overrides::default());
+    let plan = load("reach.yaml", &yaml, &Changes::default());
     run(
         &plan.unwrap_or_else(|problems| panic!("{problems}")),
         |_| (),
@@ -123,10 +123,10 @@ fn connections_have_a_name() {
         "target: {{ endpoint: {endpoint} }}\n{}",
         LOAD.replace("count: 1k", "count: 5k")
     );
-    let plan = load("reach.yaml", &yaml, &Overrides::default()).expect("a plan");
+    let plan = load("reach.yaml", &yaml, &Changes::default()).expect("a plan");
     let mut names = 0;
     run(&plan, |event| {
-        if matches!(event, cachebench::runner::Event::Progress(_)) {
+        if matches!(event, cachebench_runner::Event::Progress(_)) {
             let list: String = redis::cmd("CLIENT")
                 .arg("LIST")
                 .query(&mut server.connect())

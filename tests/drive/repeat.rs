@@ -1,8 +1,8 @@
 //! Tests that runs on the embedded server with a virtual clock are reproducible, and that exact LRU keeps exactly the
 //! right keys.
 
-use cachebench::recording::model::{Recording, Repetition};
-use cachebench::workload;
+use cachebench_model::recording::records::{Recording, Repetition};
+use cachebench_workload as workload;
 use proptest::prelude::*;
 use proptest::sample::select;
 

@@ -3,9 +3,10 @@
 use std::fs;
 use std::io::Write as _;
 
-use cachebench::recording::model::{Outcome, PhaseRecord, Recording};
-use cachebench::runner::{Event, RunError, StopFlag};
-use cachebench::workload::{Overrides, load};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::recording::records::{Outcome, PhaseRecord, Recording};
+use cachebench_runner::{Event, RunError};
+use cachebench_workload::{Changes, load};
 use tempfile::TempDir;
 
 use crate::common::{Kind, Server};
@@ -29,7 +30,7 @@ phases: [ replay: {{ file: trace, {settings} }} ]
 "
     );
     let file = folder.path().join("workload.yaml").display().to_string();
-    let plan = load(&file, &yaml, &Overrides::default()).unwrap_or_else(|error| panic!("{error}"));
+    let plan = load(&file, &yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
     run(&plan, |_| ())
 }
 
@@ -134,7 +135,7 @@ fn keys_expire_when_they_did_in_the_trace() {
              csv, {columns}, speed: {speed} }} ]\n"
         );
         let file = folder.path().join("workload.yaml").display().to_string();
-        let plan = load(&file, &yaml, &Overrides::default()).expect("a workload without flaws");
+        let plan = load(&file, &yaml, &Changes::default()).expect("a workload without flaws");
         let recording = run(&plan, |_| ()).expect("a recording");
         let phase = only(&recording);
         assert_eq!((phase.hits, phase.misses), (1, 2), "{speed}");
@@ -150,8 +151,11 @@ fn a_fast_replay_with_ttls_on_a_real_clock_causes_a_warning() {
              columns: {{ key: id, time: time, operation: op{ttl} }}, speed: as_fast_as_possible }} ]\n"
         );
         let file = folder.path().join("workload.yaml").display().to_string();
-        let plan = load(&file, &yaml, &Overrides::default()).expect("a workload without flaws");
-        run(&plan, |_| ()).expect("a recording").warnings.join("\n")
+        let plan = load(&file, &yaml, &Changes::default()).expect("a workload without flaws");
+        run(&plan, |_| ())
+            .expect("a recording")
+            .warning_sentences()
+            .join("\n")
     };
     assert!(warnings(", ttl: ttl").contains("the hit ratio may be too high"));
     assert!(!warnings("").contains("the hit ratio may be too high"));
@@ -171,9 +175,9 @@ fn a_trace_with_a_single_timestamp_is_replayed_at_the_nominal_rate() {
     assert!(phase.hits.abs_diff(2000) <= 10, "{}", phase.hits);
     let is_told = |text: &String| text.contains("1000 requests");
     assert!(
-        recording.warnings.iter().any(is_told),
+        recording.warning_sentences().iter().any(is_told),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -217,8 +221,8 @@ fn a_monitor_log_is_replayed_without_dangerous_commands() {
     );
     assert_eq!((phase.hits, phase.misses, phase.errors.len()), (0, 2, 0));
     let warning = recording
-        .warnings
-        .iter()
+        .warning_sentences()
+        .into_iter()
         .find(|text| text.contains("were not replayed"));
     let warning = warning.expect("it is told");
     assert!(
@@ -358,7 +362,7 @@ fn on_target(folder: &TempDir, target: &str, settings: &[&str]) -> Recording {
     let phases: Vec<String> = settings.iter().map(phase).collect();
     let yaml = format!("target: {target}\nphases: [ {} ]\n", phases.join(", "));
     let file = folder.path().join("workload.yaml").display().to_string();
-    let plan = load(&file, &yaml, &Overrides::default()).unwrap_or_else(|error| panic!("{error}"));
+    let plan = load(&file, &yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
     run(&plan, |_| ()).expect("a recording")
 }
 
@@ -375,7 +379,7 @@ fn a_miss_of_any_type_is_followed_by_a_write_of_that_type() {
         (10 + 3, 10 + 3, 0)
     );
     assert_eq!(phase.operations_by_kind["set"], 10 + 1);
-    assert_eq!(phase.reads_by_space["(fields)"].misses, 1);
+    assert_eq!(phase.missing_fields, 1);
 }
 
 #[test]
@@ -415,7 +419,7 @@ fn a_server_that_forbids_memory_usage_is_probed_with_exists() {
     let recording = on_target(&log, &server.url(), &["clients: 1"]);
     let phase = only(&recording);
     assert_eq!((phase.hits, phase.misses, phase.errors.len()), (2, 2, 0));
-    assert_eq!(phase.reads_by_space["(log)"].misses, 1, "KEYS is left out");
+    assert_eq!(phase.left_out.unwrap().some, 1, "KEYS is left out");
 }
 
 /// The expected hits after each write command of memcached, according to its protocol: only set and add create a
@@ -475,10 +479,10 @@ fn the_keys_of_a_replay_come_from_its_trace() {
     let folder = folder(b"a\nb\na\n");
     let file = folder.path().join("workload.yaml").display().to_string();
     let yaml = "phases: [ replay: { file: trace, format: ids, on_miss: set } ]";
-    let plan = load(&file, yaml, &Overrides::default()).unwrap_or_else(|error| panic!("{error}"));
+    let plan = load(&file, yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
     let recording = run(&plan, |_| ()).expect("a recording");
     assert_eq!((only(&recording).hits, only(&recording).misses), (1, 2));
-    let cachebench::workload::plan::Action::Load(load) = &recording.plan.phases[0].action else {
+    let cachebench_model::plan::Action::Load(load) = &recording.plan.phases[0].action else {
         panic!("a replay")
     };
     let content = load
@@ -502,7 +506,7 @@ keys: { count: 1000 }
 phases: [ replay: { file: trace, format: oracle_general, speed: as_fast_as_possible } ]
 ";
     let file = folder.path().join("workload.yaml").display().to_string();
-    let plan = load(&file, yaml, &Overrides::default()).unwrap_or_else(|error| panic!("{error}"));
+    let plan = load(&file, yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
     let interrupt = StopFlag::new();
     let mut stop = Each(|event: Event<'_>| {
         if matches!(event, Event::PhaseBegan { .. }) {
@@ -523,7 +527,7 @@ keys: { count: 1000 }
 phases: [ replay: { file: trace, format: oracle_general } ]
 ";
     let file = folder.path().join("workload.yaml").display().to_string();
-    let plan = load(&file, yaml, &Overrides::default()).unwrap_or_else(|error| panic!("{error}"));
+    let plan = load(&file, yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
     let interrupt = StopFlag::new();
     let mut stop = Each(|event: Event<'_>| {
         if matches!(event, Event::Progress(_)) {
@@ -577,7 +581,7 @@ fn a_log_in_batches_has_the_hits_of_single_commands() {
             let yaml = format!(
                 "{limit}answer: replay.{answer}\nphases: [ replay: {{ file: trace, format: monitor, on_miss: set, speed: as_fast_as_possible }} ]"
             );
-            let recording = run(&load(&file, &yaml, &Overrides::default()).unwrap(), |_| ()).unwrap();
+            let recording = run(&load(&file, &yaml, &Changes::default()).unwrap(), |_| ()).unwrap();
             let phase = only(&recording);
             assert!(phase.hits > 100 && phase.misses > 10, "{yaml}");
             let drawn = phase.drawn.as_ref().map(|drawn| drawn.requests);

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cachebench::recording::model::{Outcome, Recording};
-use cachebench::runner::Event;
-use cachebench::simulate::{CacheSize, Policy, simulate, variants};
-use cachebench::workload;
-use eviction::SimulatedPolicy;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_runner::Event;
+use cachebench_simulator::{CacheSize, Policy, simulate, variants};
+use cachebench_stored::recording::StoredRecording;
+use cachebench_workload as workload;
 use redis::Commands as _;
 use serde_json::Value;
 
@@ -465,7 +465,7 @@ phases: [ read: {}, mix: { operations: { get: 1, mget: 1 }, keys: zipfian, count
 expect: [read.hits == 31, read.distinct == 31, read.errors == 0, mix.misses == 0]",
     );
     assert!(
-        !serde_json::to_string(&found)
+        !serde_json::to_string(&StoredRecording::from(&found))
             .expect("JSON")
             .contains("user:17")
     );
@@ -556,13 +556,15 @@ fn a_simulation_and_a_replay_weigh_the_reads_of_a_trace() {
         let sizes: Vec<_> = sizes.iter().map(|keys| CacheSize::Keys(*keys)).collect();
         let settings = variants::choose(
             &mut plan,
+            &Default::default(),
             None,
-            &[Policy::Eviction(SimulatedPolicy::Lru)],
+            &[Policy::named("lru").unwrap()],
             &sizes,
             1.0,
         )
         .expect("settings");
-        let recording = simulate(&plan, &settings, 1.0, Vec::new()).expect("a recording");
+        let recording =
+            simulate(&plan, &Default::default(), &settings, 1.0, Vec::new()).expect("a recording");
         let of = |keys| {
             bytes(
                 &recording,

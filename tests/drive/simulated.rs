@@ -1,10 +1,10 @@
 //! Compares simulated caches with the embedded server and redis-server: the same requests must have nearly the same misses.
 
-use cachebench::recording::model::Recording;
-use cachebench::simulate::server_memory::ServerMemory;
-use cachebench::simulate::{CacheSetting, CacheSize, Policy, simulate, variants};
-use cachebench::workload;
-use eviction::{PolicyParameters, SimulatedPolicy};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate, variants};
+use cachebench_workload as workload;
+use eviction::PolicyParameters;
 
 use crate::common::Kind;
 use crate::run;
@@ -43,14 +43,15 @@ compare: {{ maxmemory-policy: [allkeys-lru] }}
         let plan = workload::parse(&yaml).expect("a workload without flaws");
         let (misses, keys) = result(&run(&plan, |_| ()).expect("a recording"));
         let setting = CacheSetting {
-            policy: Policy::Eviction(SimulatedPolicy::AllKeysLru),
+            policy: Policy::named("allkeys-lru").unwrap(),
             size: CacheSize::Bytes {
                 bytes: 3 << 20,
                 server: Some(server),
             },
             parameters: PolicyParameters::default(),
         };
-        let simulated = simulate(&plan, &[setting], 1.0, Vec::new()).expect("a recording");
+        let simulated =
+            simulate(&plan, &Default::default(), &[setting], 1.0, Vec::new()).expect("a recording");
         let (simulated_misses, simulated_keys) = result(&simulated);
         println!(
             "{target}: misses {misses:.4} {simulated_misses:.4}, keys {keys} {simulated_keys}"
@@ -70,7 +71,8 @@ compare: {{ maxmemory-policy: [allkeys-lru] }}
 fn miss_ratios(yaml: &str) -> [f64; 2] {
     let plan = workload::parse(yaml).expect("a workload without flaws");
     let settings = variants::of_workload(&plan, Some(ServerMemory::Embedded)).expect("caches");
-    let simulated = simulate(&plan, &settings, 1.0, Vec::new()).expect("a recording");
+    let simulated =
+        simulate(&plan, &Default::default(), &settings, 1.0, Vec::new()).expect("a recording");
     [run(&plan, |_| ()).expect("a recording"), simulated].map(|recording| {
         let phase = recording.variants[0].repetitions[0].phases.last();
         let phase = phase.expect("a phase");
@@ -164,7 +166,8 @@ phases:
         );
         let plan = workload::parse(&yaml).expect("a workload without flaws");
         let settings = variants::of_workload(&plan, Some(ServerMemory::Embedded)).expect("caches");
-        let simulated = simulate(&plan, &settings, 1.0, Vec::new()).expect("a recording");
+        let simulated =
+            simulate(&plan, &Default::default(), &settings, 1.0, Vec::new()).expect("a recording");
         let [run, simulated] = [run(&plan, |_| ()).expect("a recording"), simulated].map(|one| {
             let keys = |index: usize| {
                 one.variants[index].repetitions[0]

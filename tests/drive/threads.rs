@@ -1,6 +1,6 @@
 //! Tests that several worker threads send the same requests as a single one.
 
-use cachebench::recording::model::Recording;
+use cachebench_model::recording::records::Recording;
 
 use crate::{Allow, assert_closed, phases, plan_for, redis, run};
 

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use cachebench::gate::unanswered::decide;
-use cachebench::recording::model::{Outcome, Recording};
-use cachebench::runner::ab_test::{AbProgress, AbTest, Timing, contest};
-use cachebench::runner::{Event, StopFlag};
-use cachebench::workload;
-use cachebench::workload::plan::{Address, Directive, Target};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Address, Directive, Target};
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_runner::Event;
+use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use cachebench_verdicts::gate::ab::Rules;
+use cachebench_verdicts::gate::unanswered::decide;
+use cachebench_workload as workload;
 
 use crate::common::program_or_skip;
 use crate::{Allow, Each, assert_closed, phases, plan_for, redis, run};
@@ -158,7 +160,7 @@ fn requests_waiting_for_a_free_connection_are_not_late() {
     // More clients would not have helped, so the warnings blame the server alone.
     let told = |words: &str| {
         recording
-            .warnings
+            .warning_sentences()
             .iter()
             .filter(|warning| warning.contains(words))
             .count()
@@ -170,7 +172,7 @@ fn requests_waiting_for_a_free_connection_are_not_late() {
         ],
         [1, 0],
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -299,6 +301,7 @@ fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
     candidate.target = server.target();
     let length = Duration::from_millis(10);
     let test = AbTest {
+        traces: &Default::default(),
         baseline: &baseline,
         candidate: &candidate,
         variant: 0,
@@ -309,12 +312,20 @@ fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
             warm_up: length,
         },
     };
-    let mut observe = |progress: AbProgress<'_>| {
+    let observe = |progress: AbProgress<'_>| {
         if let AbProgress::Measured { pairs: 1, .. } = progress {
             server.kill();
         }
     };
-    let result = contest(&test, &mut observe, &StopFlag::new()).expect("one pair");
+    let result = measure(
+        &test,
+        &Rules::default(),
+        None,
+        &mut |progress, _| observe(progress),
+        &StopFlag::new(),
+    )
+    .expect("one pair")
+    .contested;
     let Outcome::Failed(why) = &result.outcome else {
         panic!("{:?}", result.outcome)
     };
@@ -376,10 +387,10 @@ fn after_a_reconnection_all_scheduled_requests_are_sent() {
     let cut = mix.errors.get("disconnected").copied().unwrap_or_default();
     assert_eq!(mix.operations, 15_000 - cut);
     let told = recording
-        .warnings
+        .warning_sentences()
         .iter()
         .any(|warning| warning.contains("50 connections were lost"));
-    assert!(told, "{:?}", recording.warnings);
+    assert!(told, "{:?}", recording.warning_sentences());
     let left: u64 = redis::cmd("DBSIZE")
         .query(&mut server.connect())
         .expect("DBSIZE");

@@ -1,13 +1,14 @@
 //! Tests the complete error messages for invalid workloads.
 
-use cachebench::workload::{Overrides, load, load_with_files};
+use cachebench_workload::{Changes, load, load_with_files};
+use cachebench_workload::{Edit, Setting};
 
 /// Checks that the workload `text` is rejected with exactly the error message `told`.
 fn refused(text: &str, told: &str) {
-    refused_with(text, &Overrides::default(), told);
+    refused_with(text, &Changes::default(), told);
 }
 
-fn refused_with(text: &str, overrides: &Overrides, told: &str) {
+fn refused_with(text: &str, overrides: &Changes, told: &str) {
     match load("w.yaml", text, overrides) {
         Ok(plan) => panic!("taken for {plan:#?}"),
         Err(problems) => assert_eq!(
@@ -552,7 +553,7 @@ fn commands_that_no_permission_covers() {
         let text = format!(
             "keys: {{ count: 9 }}\ntarget: {{ endpoint: {{ url: redis://host, allow: [flush, config, cluster, scripts] }} }}\nphases: [ save: {{ operations: '{command}' }} ]"
         );
-        let error = load("w.yaml", &text, &Overrides::default())
+        let error = load("w.yaml", &text, &Changes::default())
             .expect_err(command)
             .to_string();
         assert!(error.contains(what), "{command}: {error}");
@@ -904,14 +905,14 @@ fn a_policy_that_only_other_servers_have() {
         let text = format!(
             "keys: {{ count: 10 }}\nphases: [ save: {{ keys: all }} ]\ntarget: {target}\ncompare: {{ maxmemory-samples: [1, 2] }}"
         );
-        load("w.yaml", &text, &Overrides::default()).unwrap();
+        load("w.yaml", &text, &Changes::default()).unwrap();
         let compared = text.replace(
             "maxmemory-samples: [1, 2]",
             "maxmemory-policy: [allkeys-lru, allkeys-mru]",
         );
         let compared = compared.replace("maxmemory-policy: allkeys-mru }", "hz: 10 }");
         let compared = compared.replace("maxmemory-policy: volatile-mru", "hz: 10");
-        load("w.yaml", &compared, &Overrides::default()).unwrap();
+        load("w.yaml", &compared, &Changes::default()).unwrap();
     }
     refused(
         r#"keys: { count: 10000 }
@@ -947,7 +948,7 @@ target: embedded-cluster"#,
 phases: [ mix: { operations: "UNLINK {keys}", count: 10 } ]
 target: embedded-cluster"#,
     ] {
-        load("w.yaml", text, &Overrides::default()).unwrap();
+        load("w.yaml", text, &Changes::default()).unwrap();
     }
 }
 
@@ -1593,9 +1594,9 @@ const GOOD: &str = "keys: { count: 10000 }\nphases:\n  - save: { keys: all }\n";
 fn refused_set(setting: &str, told: &str) {
     refused_with(
         GOOD,
-        &Overrides {
-            set: vec![setting.to_owned()],
-            ..Overrides::default()
+        &Changes {
+            edits: vec![Edit::set("--set", Setting::Path, setting)],
+            ..Changes::default()
         },
         told,
     );
@@ -1631,9 +1632,9 @@ fn settings_from_the_command_line() {
 
 #[test]
 fn targets_from_the_command_line() {
-    let target = |target: &str| Overrides {
+    let target = |target: &str| Changes {
         target: Some(target.to_owned()),
-        ..Overrides::default()
+        ..Changes::default()
     };
     refused_with(
         GOOD,
@@ -1642,9 +1643,9 @@ fn targets_from_the_command_line() {
     );
     refused_with(
         GOOD,
-        &Overrides {
+        &Changes {
             allow: vec!["config".into()],
-            ..Overrides::default()
+            ..Changes::default()
         },
         "--allow: this option applies only to the server of --target; add --target redis://HOST:PORT, or write the permission in the workload file, \
          as in target: { endpoint: { url: redis://HOST:PORT, allow: [config] } }",
@@ -1658,7 +1659,7 @@ fn targets_from_the_command_line() {
          On a hosted service or another server without CONFIG, run the example `hosted_flood`, or write \
          `capacity: { keys: N, scale: true }` and compare no directives",
     );
-    let simulated = Overrides {
+    let simulated = Changes {
         is_simulated: true,
         ..target("redis://host")
     };
@@ -1667,7 +1668,7 @@ fn targets_from_the_command_line() {
         load("w.yaml", &limited, &simulated).is_ok(),
         "no server is contacted"
     );
-    let allow = Overrides {
+    let allow = Changes {
         allow: vec!["flsh".into()],
         ..target("redis://host")
     };
@@ -1681,9 +1682,9 @@ fn targets_from_the_command_line() {
 /// No error message contains a password from the command line.
 #[test]
 fn passwords_are_not_shown() {
-    let overrides = Overrides {
+    let overrides = Changes {
         target: Some("redis://ann:secret@host:0".into()),
-        ..Overrides::default()
+        ..Changes::default()
     };
     let told = load("w.yaml", GOOD, &overrides).unwrap_err().to_string();
     assert_eq!(
@@ -1725,7 +1726,7 @@ fn bombs() {
         " ".repeat(2 << 20),
         "\"".to_owned(),
     ] {
-        assert!(load("w.yaml", &text, &Overrides::default()).is_err());
+        assert!(load("w.yaml", &text, &Changes::default()).is_err());
     }
 }
 
@@ -1739,7 +1740,7 @@ fn told_of_keys(keys: &str) -> String {
 
 /// Returns the error messages for the workload `text`, without the lines of the workload that they quote.
 fn first_lines(text: &str) -> String {
-    let problems = load("w.yaml", text, &Overrides::default()).unwrap_err();
+    let problems = load("w.yaml", text, &Changes::default()).unwrap_err();
     let sentences: Vec<String> = problems
         .texts()
         .map(|text| text.lines().next().unwrap_or_default().to_owned())
@@ -1879,7 +1880,7 @@ fn a_file_that_is_no_popularity() {
         "keys: { count: 100 }\nphases: [ read: { keys: { popularity: { file: shares.csv } } } ]";
     let told = |text: &str| {
         let read = |_: &str| Ok(text.to_owned());
-        match load_with_files("w.yaml", workload, &Overrides::default(), &read, &|_, _| {
+        match load_with_files("w.yaml", workload, &Changes::default(), &read, &|_, _| {
             Ok(())
         }) {
             Ok(_) => "nothing".to_owned(),

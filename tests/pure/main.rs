@@ -12,4 +12,5 @@ mod bad_workloads;
 mod fuzz_smoke;
 mod recordings;
 mod shipped_workloads;
+mod sizing;
 mod traces;

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use cachebench::recording::read;
-use cachebench::report;
+use cachebench_report as report;
+use cachebench_stored::read;
 
 /// Recordings that were written by the first version with schema 1: a flood with two eviction
 /// policies, and an open loop.

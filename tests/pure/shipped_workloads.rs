@@ -3,8 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
-use cachebench::workload::plan::{Action, ClockKind, PhaseEnd, Plan, Target};
-use cachebench::workload::{Overrides, describe, load, load_with_files, parse, warnings};
+use cachebench_model::plan::{Action, ClockKind, PhaseEnd, Plan, Target};
+use cachebench_workload::{Changes, describe, load, load_with_files, parse, warnings};
+use cachebench_workload::{Edit, Setting};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
@@ -24,9 +25,9 @@ fn shipped() -> Vec<(PathBuf, String)> {
 }
 
 fn plan(path: &Path, text: &str, target: Option<&str>) -> Plan {
-    let overrides = Overrides {
+    let overrides = Changes {
         target: target.map(str::to_owned),
-        ..Overrides::default()
+        ..Changes::default()
     };
     let beside = |name: &str| Ok(std::fs::read_to_string(path.with_file_name(name)).unwrap());
     load_with_files(
@@ -100,7 +101,10 @@ fn ycsb_property_files_are_the_workloads_that_ship() {
         let shipped = plan(&path, &std::fs::read_to_string(&path).unwrap(), None);
         // The plan has a note about the properties of scans, which are not supported.
         let notes = usize::from(name == "workloade");
-        assert_eq!((read.name.as_str(), read.notes.len()), (name, notes));
+        assert_eq!(
+            (read.name.as_str(), read.ignored_settings.len()),
+            (name, notes)
+        );
         assert_eq!(
             (&read.phases, &read.values),
             (&shipped.phases, &shipped.values),
@@ -149,8 +153,8 @@ fn ycsb_properties_mean_what_they_do_in_ycsb() {
 
 #[test]
 fn problems_in_a_property_file_have_its_line() {
-    let told = |text: &str| match load("workloadx", text, &Overrides::default()) {
-        Ok(plan) => plan.notes.join("\n"),
+    let told = |text: &str| match load("workloadx", text, &Changes::default()) {
+        Ok(plan) => plan.ignored_settings.join("\n"),
         Err(problems) => problems.to_string(),
     };
     assert_eq!(
@@ -241,7 +245,9 @@ fn each_workload_runs_unchanged_on_a_spawned_server() {
                 nominal_rate: here.nominal_rate,
                 application: here.application.clone(),
                 variants: here.variants.clone(),
-                notes: here.notes.clone(),
+                rate_source: here.rate_source,
+                ignored_settings: here.ignored_settings.clone(),
+                warnings: here.warnings.clone(),
                 // Acknowledged writes are verified only in workloads with events, which need versions in the values.
                 read_back: here.read_back,
                 values: here.values.clone(),
@@ -286,12 +292,12 @@ fn keys_on_an_endpoint_get_a_prefix() {
 fn permissions_belong_to_their_endpoint() {
     let text = "keys: { count: 10 }\nphases: [ save ]\ntarget: { endpoint: { url: redis://mine, allow: [flush, config] } }\ncompare: { maxmemory-samples: [5, 10] }\n";
     assert!(parse(text).is_ok());
-    let theirs = Overrides {
+    let theirs = Changes {
         target: Some("redis://theirs".into()),
-        ..Overrides::default()
+        ..Changes::default()
     };
     assert!(load("w.yaml", text, &theirs).is_err());
-    let allowed = Overrides {
+    let allowed = Changes {
         allow: vec!["config".into()],
         ..theirs
     };
@@ -303,7 +309,8 @@ fn a_password_never_reaches_a_description_or_a_recording() {
     let plan =
         parse("keys: { count: 10 }\nphases: [ save ]\ntarget: redis://ann:secret@host\n").unwrap();
     assert!(!describe(&plan).contains("secret"));
-    assert!(!serde_json::to_string(&plan).unwrap().contains("secret"));
+    let stored = cachebench_stored::plan::frozen::Plan::from(&plan);
+    assert!(!serde_json::to_string(&stored).unwrap().contains("secret"));
 }
 
 /// An override on the command line changes only the setting that it names.
@@ -323,10 +330,13 @@ fn overrides_change_only_the_named_setting() {
     let after = load(
         "workloads/zipf_read.yaml",
         &text,
-        &Overrides {
-            set: set.into(),
-            seed: Some(7),
-            ..Overrides::default()
+        &Changes {
+            edits: set
+                .iter()
+                .map(|text| Edit::set("--set", Setting::Path, text))
+                .chain([Edit::new("--seed", Setting::Seed, vec!["7".to_owned()])])
+                .collect(),
+            ..Changes::default()
         },
     )
     .unwrap();
@@ -423,7 +433,7 @@ proptest! {
     fn no_setting_panics(file: Index, path in "[a-z.0-9]{0,12}|phases\\.(save|mix|0|9)\\.[a-z]{1,8}", value in "\\PC{0,12}") {
         let files = shipped();
         let (_, text) = file.get(&files);
-        let overrides = Overrides { set: vec![format!("{path}={value}")], ..Overrides::default() };
+        let overrides = Changes { edits: vec![Edit::set("--set", Setting::Path, &format!("{path}={value}"))], ..Changes::default() };
         if let Err(problems) = load("w.yaml", text, &overrides) {
             prop_assert!(!problems.to_string().is_empty());
         }

@@ -10,15 +10,13 @@ use crate::tree::{Module, is_within, modules_of, read, root};
 /// A module and the modules that it may use.
 type Arrows = (&'static str, &'static [&'static str]);
 
-/// The borders within a crate, which Cargo does not enforce: its folder, a module, and the other modules that it may use. The
-/// command line must not use `released`, so that the promise constrains no other code.
+/// The borders within a crate, which Cargo does not enforce: its folder, a module, and the other modules that it may use.
 const BORDERS: &[(&str, Arrows)] = &[
     ("src/model", ("plan", &["command_table"])),
     ("src/model", ("stats", &["plan", "recording::records"])),
     ("src/traces", ("trace", &[])),
     ("src/application", ("origin", &[])),
     ("src/runner", ("parts", &[])),
-    ("src", ("command_line", &[])),
 ];
 
 /// The stages of `src/sizing`. Each uses only earlier ones, and the other modules of the crate use none.

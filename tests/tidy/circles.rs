@@ -62,7 +62,6 @@ fn uses_of_files(modules: &[Module]) -> Graph {
             let of_child = || from_root(&module.path, &format!("self::{path}"));
             from_root(&module.path, &path).or_else(of_child)
         });
-        let absolute = absolute.filter(|path| !is_within(path, "old_paths"));
         let files = absolute.map(|path| file_of(&path, &names).to_owned());
         files.filter(|file| *file != module.path).collect()
     };

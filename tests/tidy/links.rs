@@ -5,9 +5,6 @@ use std::path::{Path, PathBuf};
 use crate::report;
 use crate::tree::{committed_files, read, root};
 
-/// The pages that a release names in its messages or in the files that it writes.
-const RELEASED_PAGES: &str = "clusters commands fates gates limits metrics reference replay sentinel sharding sharding-and-sentinel";
-
 fn pages() -> impl Iterator<Item = PathBuf> {
     let files = committed_files().into_iter();
     files.filter(|file| file.extension().is_some_and(|ending| ending == "md"))
@@ -31,16 +28,8 @@ fn the_manual_lists_each_of_its_pages() {
     report(others.filter_map(|page| {
         let name = page.file_name()?.to_str()?;
         let is_listed = listed.contains(&format!("]({name}): "));
-        let has_moved = read(&page).starts_with("# This page has moved");
-        (!is_listed && !has_moved).then(|| format!("docs/README.md does not list {name}"))
+        (!is_listed).then(|| format!("docs/README.md does not list {name}"))
     }));
-}
-
-#[test]
-fn the_pages_that_releases_name_exist() {
-    let pages = RELEASED_PAGES.split(' ');
-    let files = pages.map(|page| format!("docs/{page}.md"));
-    report(files.filter(|file| !root().join(file).exists()));
 }
 
 #[test]

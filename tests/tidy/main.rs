@@ -10,7 +10,6 @@
     reason = "a test ends by panicking; clippy's exemption does not reach a test's helpers"
 )]
 
-mod api;
 mod arrows;
 mod circles;
 mod directives;

@@ -13,8 +13,7 @@ pub(crate) struct Module {
     pub(crate) text: String,
 }
 
-/// Returns the source files of the crate in `folder`. Test files are left out, and so are `old_paths.rs` and `old_methods.rs`, which only
-/// forward old names and so use every module.
+/// Returns the source files of the crate in `folder`. Test files are left out.
 pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
     let folder = root().join(folder);
     let files = files_below(&folder)
@@ -27,11 +26,7 @@ pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
             file,
         })
         .collect();
-    modules.retain(|module| {
-        !["tests", "old_paths", "old_methods"]
-            .iter()
-            .any(|end| module.path.ends_with(end))
-    });
+    modules.retain(|module| !module.path.ends_with("tests"));
     assert!(
         !modules.is_empty(),
         "{} has no source files",

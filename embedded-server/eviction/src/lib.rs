@@ -33,7 +33,6 @@ mod lru;
 mod lru_clock;
 mod nodes;
 mod noeviction;
-mod old_methods;
 mod policy;
 mod policy_name;
 #[doc(hidden)]
@@ -58,4 +57,4 @@ pub use policy::{
 };
 pub use policy_name::{PolicyName, UnknownPolicy};
 pub use rng::Rng;
-pub use simulated::{SimulatedEviction, SimulatedPolicy, UsePolicy};
+pub use simulated::{SimulatedEviction, UsePolicy};

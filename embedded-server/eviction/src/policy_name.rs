@@ -9,16 +9,17 @@ use crate::kind::{Family, PolicyKind};
 use crate::policy::{EvictionPolicy, KeyScope, PolicyParameters};
 use crate::{allkeys_s3_fifo, exact_lru, lfu, lrm, lru, noeviction, random, sieve, volatile_ttl};
 
-/// Declares an enum of eviction policies with their names.
-macro_rules! names {
-    ($(#[$doc:meta])* $table:ident: $($policy:ident $name:literal;)*) => {
-        $(#[$doc])*
+/// Declares the eviction policies of a server. Each row has an enum variant, a name, the family, the keys that the policy may evict,
+/// and the function that creates it, which is in the module of the policy.
+macro_rules! policies {
+    ($($policy:ident $name:literal $family:ident $($scope:ident)?, $create:path;)*) => {
+        /// An eviction policy by its `maxmemory-policy` name. The module of each policy describes it.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-        pub enum $table {
+        pub enum PolicyName {
             $(#[doc = concat!("`", $name, "`")] $policy,)*
         }
 
-        impl $table {
+        impl PolicyName {
             /// Every eviction policy, in the order in which error messages list them.
             pub const ALL: &[Self] = &[$(Self::$policy,)*];
 
@@ -32,28 +33,13 @@ macro_rules! names {
                 let mut policies = Self::ALL.iter().copied();
                 policies.find(|policy| policy.name().eq_ignore_ascii_case(name))
             }
-        }
-    };
-}
-pub(crate) use names;
 
-/// Declares the eviction policies of a server. Each row has an enum variant, a name, the family, the keys that the policy may evict,
-/// and the function that creates it, which is in the module of the policy.
-macro_rules! policies {
-    ($($policy:ident $name:literal $family:ident $($scope:ident)?, $create:path;)*) => {
-        names! {
-            /// An eviction policy by its `maxmemory-policy` name. The module of each policy describes it.
-            PolicyName: $($policy $name;)*
-        }
-
-        impl PolicyName {
             /// Creates the eviction policy of this name for an empty cache.
             pub fn create(self, parameters: &PolicyParameters) -> Box<dyn EvictionPolicy> {
                 match self { $(Self::$policy => $create(parameters, self.kind().scope.unwrap_or(KeyScope::AllKeys)),)* }
             }
 
             /// Returns the family and the scope of this eviction policy.
-            #[doc(hidden)]
             #[inline]
             pub fn kind(self) -> PolicyKind {
                 match self { $(Self::$policy => PolicyKind { family: Family::$family, scope: None$(.or(Some(KeyScope::$scope)))? },)* }

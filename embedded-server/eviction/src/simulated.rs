@@ -1,8 +1,7 @@
-//! The policies of the simulator: the trait that they implement, and the released enum of their names.
+//! The trait that the policies of the simulator implement.
 
-use crate::policy::{EvictionPolicy, PolicyParameters};
-use crate::policy_name::{PolicyName, names};
-use crate::table::{Row, TunedPolicy};
+use crate::policy::EvictionPolicy;
+use crate::policy_name::PolicyName;
 
 /// An eviction policy for a simulated cache, whose keys are numbered from 0. The policy itself knows which keys are in the cache.
 ///
@@ -62,56 +61,4 @@ pub trait UsePolicy {
 
     /// Uses a policy of a server, for which the simulator must keep the keys as a server does.
     fn server(self, name: PolicyName, policy: Box<dyn EvictionPolicy>) -> Self::Output;
-}
-
-/// Declares the released enum, which cannot grow. A new policy gets a row in `table.rs` only.
-macro_rules! released_policies {
-    ($($policy:ident $name:literal;)*) => {
-        names! {
-            /// An eviction policy of the simulator. The module of each policy describes it.
-            SimulatedPolicy: $($policy $name;)*
-        }
-
-        impl From<SimulatedPolicy> for TunedPolicy {
-            fn from(policy: SimulatedPolicy) -> Self {
-                match policy { $(SimulatedPolicy::$policy => Self::of(Row::$policy),)* }
-            }
-        }
-    };
-}
-
-released_policies! {
-    Lru "lru";
-    Fifo "fifo";
-    Clock "clock";
-    Sieve "sieve";
-    S3Fifo "s3-fifo";
-    Arc "arc";
-    TwoQ "2q";
-    Lirs "lirs";
-    WTinyLfu "w-tinylfu";
-    Gdsf "gdsf";
-    Caffeine "caffeine-3";
-    Moka "moka-0.12";
-    FoyerLfu "foyer-0.22-lfu";
-    FoyerS3Fifo "foyer-0.22-s3-fifo";
-    QuickCache "quick_cache-0.8";
-    AllKeysLru "allkeys-lru";
-    AllKeysLrm "allkeys-lrm";
-    AllKeysLfu "allkeys-lfu";
-    AllKeysRandom "allkeys-random";
-    VolatileLru "volatile-lru";
-    VolatileLrm "volatile-lrm";
-    VolatileLfu "volatile-lfu";
-    VolatileRandom "volatile-random";
-    VolatileTtl "volatile-ttl";
-    NoEviction "noeviction";
-}
-
-impl SimulatedPolicy {
-    /// Creates the eviction policy of this name for an empty cache, and passes it to `user`.
-    pub fn create<U: UsePolicy>(self, parameters: &PolicyParameters, user: U) -> U::Output {
-        // None of these policies needs the size of its cache.
-        TunedPolicy::from(self).create(parameters, u64::MAX, user)
-    }
 }

@@ -180,7 +180,6 @@ impl TunedPolicy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::SimulatedPolicy;
 
     #[test]
     fn every_parameter_keeps_its_value() {
@@ -195,13 +194,6 @@ mod tests {
                 );
                 assert_eq!(policy.with(parameter, parameter.max + 1.0), None);
             }
-        }
-    }
-
-    #[test]
-    fn the_released_policies_have_their_rows() {
-        for policy in SimulatedPolicy::ALL {
-            assert_eq!(TunedPolicy::from(*policy).name(), policy.name());
         }
     }
 }

@@ -52,6 +52,3 @@ pub use nodes::Table;
 pub use slot::{SLOTS, Slot, SlotSet};
 pub use slot_migration::MigrationError;
 pub use state_machine::{Action, Cluster, Event, ReplicationStatus, Settings};
-
-#[doc(hidden)]
-pub use crate::old_paths::in_cluster::*;

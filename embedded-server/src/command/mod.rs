@@ -65,11 +65,7 @@ use std::sync::OnceLock;
 use crate::resp::Arguments;
 use error::Handlers;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_command::*;
-// Public as old paths. A private import would hide those of `old_paths`.
-#[doc(hidden)]
-pub use crate::{
+use crate::{
     command_info::table,
     server::context::{Context, Handler},
 };

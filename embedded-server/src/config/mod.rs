@@ -25,9 +25,6 @@ use crate::keyspace::event_classes::Events;
 use crate::memory_model::{Model, Rules};
 use crate::types::Limits;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_config::*;
-
 /// The largest output buffer of a client whose class has no hard limit, in bytes.
 pub const REPLY_BYTES_MAX: usize = 1 << 30;
 

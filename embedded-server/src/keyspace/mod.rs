@@ -64,9 +64,6 @@ pub use slot_index::SlotOf;
 pub use snapshot_iterator::SnapshotId;
 pub use write::{Expiry, WriteOutcome};
 
-#[doc(hidden)]
-pub use crate::old_paths::in_keyspace::*;
-
 /// The number of an existing database of the keyspace. Only [`Keyspace::db`] creates such numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Db(u16);

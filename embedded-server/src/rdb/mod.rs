@@ -34,9 +34,6 @@ mod zipmap;
 
 pub use value::Value;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_rdb::*;
-
 /// The RDB version that this server writes, which is the version of Redis 7.0.
 const VERSION: u16 = 10;
 /// The RDB version of Redis 7.4, which is needed for hashes whose fields expire.

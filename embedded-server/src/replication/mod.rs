@@ -18,11 +18,7 @@ use crate::server::{Server, hexadecimal};
 
 pub use failover::{FailoverError, Request as FailoverRequest};
 
-#[doc(hidden)]
-pub use crate::old_paths::in_replication::*;
-// Public as old paths. A private import would hide those of `old_paths`.
-#[doc(hidden)]
-pub use crate::server::replication_state::{Master, ReplicaState};
+use crate::server::replication_state::{Master, ReplicaState};
 
 /// Methods of a master, which sends the replication stream to its replicas.
 impl Server {

@@ -5,6 +5,3 @@ pub mod reply;
 
 pub use parser::{Arguments, Batch, OwnedArguments, Parser, ProtocolError, Span};
 pub use reply::{Protocol, Reply};
-
-#[doc(hidden)]
-pub use crate::old_paths::in_resp::*;

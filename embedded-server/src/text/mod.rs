@@ -1,8 +1,5 @@
 //! Parsing and formatting of numbers, glob patterns and SHA-1, with the same results as Redis.
 
-#[doc(hidden)]
-pub use crate::old_paths::in_text::*;
-
 pub mod float;
 pub mod glob;
 pub mod integer;

@@ -11,9 +11,6 @@ use super::sorted_set::{ScoreBound, SortedSet};
 use std::f64::consts::PI;
 use std::ops::ControlFlow;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_types_geo::*;
-
 /// Number of bits of a score that encode the longitude. The latitude takes as many.
 const FULL_STEPS: u32 = 26;
 /// Valid longitudes are from `-LONGITUDE_MAX` to `LONGITUDE_MAX` degrees.

@@ -16,9 +16,6 @@
 //! 2017). The hash function is MurmurHash64A (Austin Appleby) with Redis's seed. Both must stay the same for results that equal
 //! Redis's.
 
-#[doc(hidden)]
-pub use crate::old_paths::in_types_hyperloglog::*;
-
 /// Number of registers of a HyperLogLog.
 const REGISTERS: usize = 1 << INDEX_BITS;
 /// Number of hash bits that select a register.

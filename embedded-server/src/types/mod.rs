@@ -39,9 +39,6 @@ pub use set::{Member, Set};
 pub use sorted_set::{LexBound, ScoreBound, SortedSet};
 pub use stream::{Stream, StreamId};
 
-#[doc(hidden)]
-pub use crate::old_paths::in_types::*;
-
 /// A value that is not a string.
 // `keyspace/stored_value.rs` relies on the representation and on the order of the variants.
 #[derive(Debug, Clone)]

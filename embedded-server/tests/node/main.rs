@@ -12,6 +12,7 @@
 mod against_redis;
 mod append_only;
 mod client;
+mod documented_api;
 mod effects;
 mod faults;
 mod keyspace_model;
@@ -20,7 +21,6 @@ mod listening;
 mod memory_like;
 mod messages;
 mod migrate;
-mod old_paths;
 mod protocol;
 mod resets;
 mod saving;

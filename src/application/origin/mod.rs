@@ -148,9 +148,8 @@ impl Origin {
     }
 }
 
-#[easy_ext::ext(OriginExt)]
-pub impl Origin {
-    fn has_rows(&self) -> bool {
+impl Origin {
+    pub fn has_rows(&self) -> bool {
         self.calibration.has_rows
     }
 }

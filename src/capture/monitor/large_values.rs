@@ -3,7 +3,6 @@
 
 use super::harm::Observation;
 use cachebench_targets::Info;
-use cachebench_targets::InfoExt as _;
 
 /// MONITOR prints 161 of the 256 bytes as escapes such as `\x00`, so a compressed value takes about
 /// three times its size.

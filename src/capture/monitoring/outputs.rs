@@ -3,7 +3,7 @@
 use crate::saved::{is_replica, uptime_s};
 use cachebench_sizing::monitoring::History;
 use cachebench_sizing::monitoring::series::{AllSeries, Clock, Kind, Metric, Name, Point};
-use cachebench_targets::{Info, InfoExt as _};
+use cachebench_targets::Info;
 
 const FIELDS: [(Metric, &str); 10] = [
     (Metric::Commands, "total_commands_processed"),

@@ -13,7 +13,6 @@ use crate::{CaptureError, info, key_memory};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_sizing::policy::Policy;
 use cachebench_sizing::sample::watch::record::{AccessSource, Lookups, Poll};
-use cachebench_targets::InfoExt as _;
 use cachebench_targets::{Info, product};
 
 /// With a larger share of the lookups on replicas, or of keys with shared integers, the masters do not show which keys are read.

@@ -11,7 +11,6 @@ use cachebench_capture::hot_keys::{KeyReads, Place};
 use cachebench_capture::monitor::{OTHER_WAYS, Prepared, Recorded, USUAL_SHARE_MIN};
 use cachebench_capture::topology::Topology;
 use cachebench_files::write::Saved;
-use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
 use cachebench_sizing::sample::capture::{Capture, LogCost};

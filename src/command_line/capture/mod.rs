@@ -54,7 +54,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     out: Out,
     /// Keys to sample per second; each key costs 5 commands [default: 100]
-    #[arg(long = "keys-per-second", visible_alias = "rate", value_name = "KEYS", value_parser = keys_per_second)]
+    #[arg(long = "keys-per-second", value_name = "KEYS", value_parser = keys_per_second)]
     rate: Option<u32>,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
     /// `plan`. The log ends early if it slows the clients down or takes too much memory. It contains names and values of keys
@@ -84,14 +84,14 @@ impl Arguments {
         let all = [
             monitor.then_some("--monitor"),
             length.map(|_| "--for"),
-            rate.map(|_| "--rate"),
+            rate.map(|_| "--keys-per-second"),
             password.given(),
         ];
         all.into_iter().flatten()
     }
 }
 
-/// Parses `--rate`, which is a count such as `1k` or a rate such as `1k/s`.
+/// Parses `--keys-per-second`, which is a count such as `1k` or a rate such as `1k/s`.
 fn keys_per_second(text: &str) -> Result<u32, String> {
     match cachebench_workload::count(text.strip_suffix("/s").unwrap_or(text))? {
         count @ 1..=10_000 => Ok(count as u32),

@@ -28,7 +28,6 @@ use super::report::key_patterns::{self, NameArgs};
 use super::run::{open_files_limit::raise_open_files_limit, provenance, runs, test_runs};
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
-use super::source::workload_source::WorkloadSource;
 use super::terminal::long_step::LongStep;
 use super::terminal::progress::Progress;
 use super::{signals, terminal};
@@ -42,14 +41,13 @@ use cachebench_runner::{RunError, StopFlag};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
-use cachebench_verdicts::RulesExt as _;
 use cachebench_verdicts::gate::ab::suite::AbSuite;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::traces::leeway::Leeway;
 use cachebench_verdicts::gate::{exact, figures};
+use cachebench_workload::objectives;
 use cachebench_workload::tolerance::Allowance;
-use cachebench_workload::{objectives, unused};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("print_workload", |option| option.conflicts_with("more")))]
@@ -371,12 +369,7 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     }
     let (Some(baseline), Some(candidate)) = (arguments.baseline.first(), &arguments.candidate)
     else {
-        let mut plan = arguments
-            .changes
-            .load(earlier_example(arguments).as_ref().unwrap_or(file))?;
-        if objective_args::parse(&arguments.goals.objective, &plan).is_err() {
-            plan = earlier_example_for_objectives(arguments).unwrap_or(plan);
-        }
+        let mut plan = arguments.changes.load(file)?;
         password::fill(&mut plan)?;
         arguments.goals.add_to(&mut plan)?;
         return Ok(Subject::Run(Box::new(plan)));
@@ -420,30 +413,6 @@ fn stored_subject(file: &Path, traces: &Traces, texts: &[String]) -> anyhow::Res
     }
     notes.extend(unmeasured::demand(&mut recording, traces, &objectives));
     Ok(Subject::Stored(Box::new(recording), provenance, notes))
-}
-
-/// The version of a built-in example that the baseline was recorded with, if that is not today's. Errors are reported by the later steps.
-fn earlier_example(arguments: &Arguments) -> Option<PathBuf> {
-    let WorkloadSource::Example(example) = WorkloadSource::find(&arguments.subject).ok()? else {
-        return None;
-    };
-    let (baseline, provenance) = stored_baseline(arguments).ok()??;
-    let name = example.earlier_name(provenance.behaviour_of(&baseline))?;
-    terminal::warning(
-        "this example has changed since the baseline's release, so its earlier version is run; record a new baseline to use the current one",
-    );
-    Some(name)
-}
-
-/// The earlier version of a built-in example, if it has the phases that the objectives name.
-fn earlier_example_for_objectives(arguments: &Arguments) -> Option<Plan> {
-    let WorkloadSource::Example(example) = WorkloadSource::find(&arguments.subject).ok()? else {
-        return None;
-    };
-    let mut plan = arguments.changes.load(&example.earlier_name(0)?).ok()?;
-    objective_args::parse(&arguments.goals.objective, &plan).ok()?;
-    unused::add_for_earlier_example(&mut plan);
-    Some(plan)
 }
 
 fn stored(file: &Path) -> Result<(Recording, Provenance), BadInput> {
@@ -634,7 +603,6 @@ fn verdict(
     let results = Results {
         recording: result.recording.as_ref(),
         baseline: compared.measured_again.as_ref().or(baseline),
-        is_baseline_early: basis.baseline.behaviour.is_none(),
         figures: whole_runs.map_or(&compared.gates, |runs| &runs.figures),
         allowances,
         ab_test: result.contested.as_ref(),

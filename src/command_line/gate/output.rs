@@ -14,7 +14,6 @@ use cachebench_files::write::{GATE_FILE, RECORDING_FILE, path_texts, write_file}
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
 use cachebench_report as report;
-use cachebench_report::GateFiguresExt as _;
 use cachebench_report::gate::many::{self, TestResults};
 use cachebench_report::gate::{Explained, GateFigures, junit, markdown};
 use cachebench_report::plot_files::Pngs;

@@ -7,7 +7,6 @@ use cachebench_model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure};
 use cachebench_model::plan::{Directive, Expectation, Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::complete_optimums;
-use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
 use cachebench_verdicts::gate;

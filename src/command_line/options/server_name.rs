@@ -3,7 +3,6 @@
 use std::sync::Once;
 
 use crate::command_line::terminal;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion, stand_in};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;

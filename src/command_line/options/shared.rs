@@ -45,7 +45,7 @@ shared! {
     }
     Variants {
         /// The variant of the workload's `compare` matrix, for example allkeys-lru [default: the first]
-        #[arg(long, alias = "cell", value_name = "LABEL")] variant: Vec<String>
+        #[arg(long, value_name = "LABEL")] variant: Vec<String>
     }
     Length {
         /// How long to record [default: until the command ends, or until Ctrl-C]

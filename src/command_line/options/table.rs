@@ -39,7 +39,7 @@ const ONCE: bool = false;
 const REPEATED: bool = true;
 
 options! {
-    Capacity ["--capacity" "--memory"] "SIZE,..." REPEATED values::items => {
+    Capacity ["--capacity"] "SIZE,..." REPEATED values::items => {
         /// Size of the cache: a number of keys such as 10k, or bytes such as 64mb; several sizes, separated by commas, are compared
         /// [default: as in the workload, or no limit]
         "run bench"

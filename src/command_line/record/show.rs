@@ -6,7 +6,6 @@ use crate::command_line::exit_code::Exit;
 use crate::command_line::terminal;
 use cachebench_support::input::BadInput;
 use cachebench_support::{input, mask};
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::trace::json_line::json_line;
 use cachebench_traces::trace::{Format, Trace};
 
@@ -19,7 +18,7 @@ pub(crate) fn run(path: &Path) -> anyhow::Result<Exit> {
         ))
     })?;
     let bad = |error: cachebench_traces::trace::TraceError| BadInput(error.to_string());
-    let mut trace = Trace::of_format(&name, file, &Format::Monitor).map_err(bad)?;
+    let mut trace = Trace::new(&name, file, &Format::Monitor).map_err(bad)?;
     while let Some((request, exchange)) = trace.next_exchange().map_err(bad)? {
         terminal::result(&mask::in_json(&json_line(&request, &exchange)))?;
     }

@@ -15,7 +15,6 @@ use cachebench_model::usage::Usage;
 use cachebench_sizing::contents::LargeKey;
 use cachebench_support::input;
 use cachebench_support::input::BadInput;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::key_pattern::with_short_ids;
 use cachebench_traces::reactions::{Reactions, SampledSizes};

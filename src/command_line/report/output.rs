@@ -8,7 +8,6 @@ use crate::command_line::terminal;
 use crate::command_line::terminal::long_step::LongStep;
 use cachebench_model::recording::records::Recording;
 use cachebench_report as report;
-use cachebench_report::FiguresExt as _;
 use cachebench_report::gate::many::TestResults;
 use cachebench_report::metric_values::WithMetrics;
 use cachebench_report::plot_files::Pngs;

@@ -13,7 +13,6 @@ use cachebench_runner::parts::{
 };
 use cachebench_runner::{StopFlag, threads};
 use cachebench_support::input::BadInput;
-use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
 use cachebench_workload as workload;

@@ -25,11 +25,10 @@ use cachebench_files::write::path_texts;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target, Ttl};
 use cachebench_model::recording::records::Recording;
-use cachebench_model::recording::steady_state::SteadyState;
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::server_memory::unmeasured;
-use cachebench_model::{DirectiveExt as _, Family, PolicyKind};
+use cachebench_model::{Family, PolicyKind};
 use cachebench_planning::goal::{Sought, ttl_setting};
 use cachebench_planning::patterns::PatternRules;
 use cachebench_planning::size_search::{self, Findings, Method};
@@ -37,67 +36,23 @@ use cachebench_planning::steady::{auto_warm_up, computed};
 use cachebench_planning::ttl_search;
 use cachebench_report as report;
 use cachebench_report::Figures;
-use cachebench_report::FiguresExt as _;
-use cachebench_report::SimulationExt as _;
-use cachebench_report::figures::ExpectationFigures;
-use cachebench_report::metric_values::{self, MetricsByVariant};
+use cachebench_report::metric_values::MetricsByVariant;
 use cachebench_report::outlook::Prediction;
-use cachebench_report::simulation::{RangedCache, Simulation};
+use cachebench_report::simulation::{SCHEMA, Simulation};
 use cachebench_runner::long_work;
 use cachebench_runner::needs::{self, Work};
 use cachebench_simulator::choices::{self, Size};
 use cachebench_simulator::{
     self as simulate, CacheSetting, CacheSize, Policy, scaled_plan, variants,
 };
-use cachebench_sizing::predict::outlook::Observation;
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
-use cachebench_traces::usage::table::KeyTable;
 use cachebench_verdicts::verdict::Ending;
 use cachebench_workload::simulated_policy::name_on_servers;
 use cachebench_workload::{self as workload, Changes, Edit, Resolved, Setting, unused};
 
-/// The version of the data model of the JSON output.
-const SCHEMA: &str = "cachebench.simulation/1";
-
 /// The options that choose the simulated caches instead of editing the workload.
 const CACHES: [Setting; 2] = [Setting::Capacity, Setting::Policy];
-
-/// The misses of simulated caches.
-// `Simulation` cannot get further fields, because programs build it with a struct literal.
-#[derive(Debug, serde::Serialize, schemars::JsonSchema)]
-#[schemars(rename = "Simulation")]
-pub(super) struct SimulationOutput {
-    /// `cachebench.simulation/1`.
-    schema: &'static str,
-    /// The result of the simulation in two or three sentences.
-    answer: String,
-    /// What the answer rests on. The first finding answers the question; empty for a capture.
-    findings: Vec<cachebench_verdicts::findings::Finding>,
-    /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    memory_note: Option<&'static str>,
-    /// Number of reads that each cache received, without those of a warm-up.
-    requests: u64,
-    /// The results of the simulated caches, one for each size and policy.
-    caches: Vec<RangedCache>,
-    /// For the label of each variant, its metrics by their names in expectations, such as `day.peak_misses`; empty for a capture.
-    metrics: MetricsByVariant,
-    /// The results of the workload's expectations, one per expectation and variant.
-    expectations: Vec<ExpectationFigures>,
-    /// Sentences that say how the results may differ from those of a server.
-    warnings: Vec<String>,
-    /// The paths of the written files.
-    files: Vec<String>,
-    /// The table by key pattern of each trace or log of MONITOR that was simulated.
-    key_patterns: Vec<KeyTable>,
-    /// What `capture --watch` has observed; absent for other sources.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    watch: Option<Observation>,
-    /// For the label of each variant, its warm cache; absent unless that was asked for, or a variant was not warm.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    steady_state: BTreeMap<String, SteadyState>,
-}
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -483,7 +438,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     let folder = runs::folder(arguments.out.as_deref(), &name.to_string_lossy());
     let pngs = arguments.png.wanted();
     let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE, pngs);
-    let output = SimulationOutput {
+    let output = Simulation {
         schema: SCHEMA,
         answer: prediction.answer(),
         findings: prediction.findings(),
@@ -533,42 +488,19 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         )?)
     });
     let files: Vec<PathBuf> = path.iter().chain(drawn.iter().flatten()).cloned().collect();
-    let simulation = Simulation::new(recording, &files);
-    let caches = RangedCache::all(recording);
-    let headline = report::headline::of(recording);
-    let answer = headline.text();
-    let memory_note = report::whose_bytes::note(recording);
+    let output = Simulation::new(recording, &files, key_patterns);
     let report = if arguments.is_workload() {
         report::describe(recording, &Figures::new(recording), None)
     } else {
-        let mut report = simulation.describe(&answer, memory_note, &caches, &recording.variants);
+        let mut report = output.describe(&recording.variants);
         (report.sections).push(report::fates::section(recording));
         (report.sections).push(report::fates::section_of_misses(recording));
         (report.sections).push(report::policy_names::section(recording));
         (report.sections).push(report::replayed_log::section(recording));
         report
     };
-    let report = report::key_patterns::added_to(report, &key_patterns);
+    let report = report::key_patterns::added_to(report, &output.key_patterns);
     let written = output::describe_files(folder, &files);
-    let output = SimulationOutput {
-        watch: None,
-        steady_state: recording
-            .variants
-            .iter()
-            .filter_map(|variant| Some((variant.label.clone(), variant.steady_state()?.1.clone())))
-            .collect(),
-        schema: SCHEMA,
-        answer,
-        findings: headline.findings,
-        memory_note,
-        requests: simulation.requests,
-        caches,
-        metrics: metric_values::by_variant(recording),
-        expectations: simulation.expectations,
-        warnings: simulation.warnings,
-        files: simulation.files,
-        key_patterns,
-    };
     drawn.map_err(|error| arguments.format.print_unsaved(&output, &report, error))?;
     arguments
         .format

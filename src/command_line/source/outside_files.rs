@@ -8,7 +8,7 @@ use cachebench_model::plan::{Plan, texts_mut};
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
-use cachebench_workload::{Problems, ProblemsExt as _};
+use cachebench_workload::Problems;
 
 /// The value of `--allow` that shows them. A workload cannot give it to itself.
 pub(crate) const PERMISSION: &str = "files";

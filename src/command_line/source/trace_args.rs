@@ -11,7 +11,6 @@ use cachebench_model::plan::{
 };
 use cachebench_support::input::BadInput;
 use cachebench_support::input::{self, is_stdin};
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::trace::recognize;
 use cachebench_workload::trace_workload::{self, Replaying};

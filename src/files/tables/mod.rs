@@ -40,15 +40,11 @@ pub fn field(text: &str) -> Cow<'_, str> {
 
 /// Writes `latency.hlog`, `timeline.csv`, `survival.csv` and `lost_writes.csv`, if there is data for them. Returns the
 /// paths of the written files. The other tables of an earlier run are removed.
+/// `progress` gets the share of `survival.csv` that is written, because only this table takes long.
 ///
 /// # Errors
 /// When a file cannot be written.
-pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
-    write_tables_with_progress(recording, folder, &mut |_| {})
-}
-
-/// Like [`write_tables`]. `progress` gets the share of `survival.csv` that is written, because only this table takes long.
-pub fn write_tables_with_progress(
+pub fn write_tables(
     recording: &Recording,
     folder: &Path,
     progress: &mut dyn FnMut(f64),

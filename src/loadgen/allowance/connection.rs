@@ -12,7 +12,6 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::Allowance;
 use super::bytes::{Observed, Question};
 use super::ledger::Debts;
-use crate::StopFlagExt as _;
 use crate::lookups::integer;
 use crate::resp::scan::{Scanner, Step};
 

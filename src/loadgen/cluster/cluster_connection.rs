@@ -31,16 +31,14 @@ use super::router::{Destination, Router};
 use super::slot_map::Map;
 use super::split_by_server::{KeysByServer, ValueOrder};
 use super::split_by_slot::{Joined, Merge, Parts};
-use super::successes::{Need, SuccessBatch};
 use super::topology;
 use super::unread_replies::UnreadReplies;
-use crate::MapExt as _;
 use crate::error::LoadError;
 use crate::outages::OutageWatch;
 use crate::refusals::symptom_of;
 use crate::resp::value::Value;
 use crate::server_address::{Access, Peer};
-use crate::{AccessExt as _, silent_servers};
+use crate::silent_servers;
 use cachebench_model::plan::{ReadFrom, SLOTS};
 use cachebench_model::recording::outages::Symptom;
 use failing_nodes::Watch;
@@ -71,15 +69,6 @@ struct ForwardedRequest {
     /// For a part of a split request, such as an MGET with keys in several slots: how to combine the replies, and
     /// whether this is the last part.
     part: Option<(Merge, bool)>,
-}
-
-impl ForwardedRequest {
-    fn need(&self) -> Option<Need> {
-        Some(Need {
-            slot: self.slot?,
-            may_use_replica: self.may_use_replica,
-        })
-    }
 }
 
 /// What the reply to a request says about its node.
@@ -138,7 +127,6 @@ pub struct ClusterConnection {
     answered_by: Option<VecDeque<usize>>,
     /// The waits of the replies that the load has not asked about yet.
     timed_replies: Vec<TimedReplies>,
-    successes: SuccessBatch,
     /// `None` for connections without load.
     outages: Option<Arc<OutageWatch>>,
     /// Room for the nodes of the requests in a batch.
@@ -191,7 +179,6 @@ impl ClusterConnection {
             scratch: vec![0; READ_BYTES].into(),
             answered_by: None,
             timed_replies: Vec::new(),
-            successes: SuccessBatch::default(),
             outages: None,
             batch_nodes: Vec::new(),
             bound_slots,
@@ -474,9 +461,8 @@ impl ClusterConnection {
 
     #[inline]
     fn forward(&mut self, request: ForwardedRequest) {
-        if let Some(need) = request.need() {
-            self.map.successes().want(need);
-            self.map.count_wanted(need.slot, 1);
+        if let Some(slot) = request.slot {
+            self.map.count_wanted(slot, 1);
         }
         let id = self.first + self.pending.len() as Id;
         self.pending.push_back(request);
@@ -600,7 +586,6 @@ impl ClusterConnection {
                 self.poll_nodes(cx)?;
             }
             self.deliver()?;
-            self.map.successes().end_batch(&mut self.successes);
             if self.has_failed_over(cx) {
                 self.leave_old_master();
             } else if self.watch_replies(cx) {
@@ -745,11 +730,6 @@ impl ClusterConnection {
     #[inline]
     fn count_reply(&mut self, answered: &ForwardedRequest, outcome: Outcome) {
         self.report(answered, outcome);
-        if let Some(need) = answered.need() {
-            self.map
-                .successes()
-                .count_in(&mut self.successes, need, outcome == Outcome::Success);
-        }
         if let Some(nodes) = &mut self.answered_by
             && answered.part.is_none_or(|(_, is_last)| is_last)
         {

@@ -23,7 +23,6 @@ mod router;
 pub(crate) mod slot_map;
 mod split_by_server;
 mod split_by_slot;
-mod successes;
 pub mod topology;
 pub(super) mod unread_replies;
 
@@ -36,4 +35,3 @@ pub(super) use route::Route;
 pub(crate) use router::Destination;
 pub use router::Router;
 pub use slot_map::{Map, RedirectCounts};
-pub use successes::Interruption;

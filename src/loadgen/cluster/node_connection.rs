@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-use crate::AccessExt as _;
 use crate::connect::open_connection;
 use crate::error::LoadError;
 use crate::resp::scan::{Malformed, Reply, Scanner, Step};

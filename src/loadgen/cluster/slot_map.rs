@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use super::master_outage::{MasterOutage, NextFailover};
 use super::ring::Ring;
 use super::router::Router;
-use super::successes::{Interruption, Need, Successes};
 use super::topology::Shard;
 use crate::outages::Topology;
 use crate::server_address::Peer;
@@ -49,7 +48,6 @@ pub struct Map {
     sentinels: Option<String>,
     /// When Sentinels have named a new master.
     failovers: watch::Sender<Vec<Instant>>,
-    successes: Successes,
     /// The sharded servers that were removed, and when.
     removals: Mutex<Vec<(usize, Instant)>>,
     moved: AtomicU64,
@@ -116,7 +114,6 @@ impl Map {
             outage: MasterOutage::default(),
             sentinels: None,
             failovers: watch::Sender::new(Vec::new()),
-            successes: Successes::new(NODES_MAX),
             removals: Mutex::default(),
             moved: AtomicU64::new(0),
             asked: AtomicU64::new(0),
@@ -273,11 +270,6 @@ impl Map {
         }
     }
 
-    #[inline]
-    pub(super) fn successes(&self) -> &Successes {
-        &self.successes
-    }
-
     /// Returns the number of requests for keys in each slot. Redirected requests count once.
     #[must_use]
     pub fn requests_by_slot(&self) -> Vec<u64> {
@@ -298,23 +290,6 @@ impl Map {
             .iter()
             .map(|owner| owner.load(Relaxed))
             .collect()
-    }
-
-    /// Starts to count the successful requests for the keys of each master.
-    pub fn begin_counting_successes(&self) {
-        self.successes.begin(&self.owners());
-    }
-
-    /// Returns the number of successful requests for the keys of each master, in the order of the node indices. Requests count for the
-    /// node that was the master when counting began.
-    #[must_use]
-    pub fn successes_by_master(&self) -> Vec<u64> {
-        self.successes.by_master()
-    }
-
-    /// Stops counting successful requests, and returns the times of at least 50 ms without any.
-    pub fn end_counting_successes(&self) -> Vec<Interruption> {
-        self.successes.end()
     }
 
     pub(super) fn count_moved(&self) {
@@ -339,10 +314,9 @@ impl Map {
     }
 }
 
-#[easy_ext::ext(MapExt)]
-pub impl Map {
+impl Map {
     /// Creates the map of sharded `servers`, which are in the order of `ring`.
-    fn of_shards(servers: &[Peer], ring: Ring) -> Self {
+    pub fn of_shards(servers: &[Peer], ring: Ring) -> Self {
         let map = Self::empty(Router::Sharded(Arc::new(ring)));
         for (slot, server) in (0..).zip(servers) {
             map.set_master(slot..=slot, server);
@@ -351,7 +325,7 @@ pub impl Map {
     }
 
     /// Creates the map of a master with replicas. If it is down, clients wait up to `patience` for a failover.
-    fn of_master(master: &Peer, patience: Duration) -> Self {
+    pub fn of_master(master: &Peer, patience: Duration) -> Self {
         let map = Self {
             outage: MasterOutage::new(patience),
             ..Self::empty(Router::OneMaster)
@@ -361,7 +335,7 @@ pub impl Map {
     }
 
     /// Notes that the Sentinels at `address` name the master.
-    fn with_sentinels(self, address: String) -> Self {
+    pub fn with_sentinels(self, address: String) -> Self {
         Self {
             sentinels: Some(address),
             ..self
@@ -369,12 +343,12 @@ pub impl Map {
     }
 
     /// Returns the number of nodes that have slots.
-    fn master_count(&self) -> usize {
+    pub fn master_count(&self) -> usize {
         (0..NODES_MAX).filter(|node| self.has_slots(*node)).count()
     }
 
     /// Returns the nodes that a client has found failing since their last reply.
-    fn failing_peers(&self) -> Vec<Peer> {
+    pub fn failing_peers(&self) -> Vec<Peer> {
         let known = self.nodes.iter().map_while(OnceLock::get);
         known
             .filter(|node| node.is_failing.load(Relaxed))
@@ -383,28 +357,28 @@ pub impl Map {
     }
 
     /// Whether clients take the node `peer` for the master of any slot.
-    fn is_master(&self, peer: &Peer) -> bool {
+    pub fn is_master(&self, peer: &Peer) -> bool {
         let mut known = self.nodes.iter().map_while(OnceLock::get);
         known
             .position(|node| node.peer == *peer)
             .is_some_and(|node| self.has_slots(node))
     }
 
-    fn sentinels(&self) -> Option<&str> {
+    pub fn sentinels(&self) -> Option<&str> {
         self.sentinels.as_deref()
     }
 
-    fn router(&self) -> Router {
+    pub fn router(&self) -> Router {
         locked(&self.router).clone()
     }
 
     /// Whether the nodes are those of a Redis Cluster.
-    fn is_cluster(&self) -> bool {
+    pub fn is_cluster(&self) -> bool {
         matches!(*locked(&self.router), Router::HashSlots)
     }
 
     /// Returns the ring, if the client shards the servers.
-    fn ring(&self) -> Option<Arc<Ring>> {
+    pub fn ring(&self) -> Option<Arc<Ring>> {
         match self.router() {
             Router::Sharded(ring) => Some(ring),
             Router::HashSlots | Router::OneMaster => None,
@@ -412,30 +386,25 @@ pub impl Map {
     }
 
     /// Adds a sharded server to the ring, or removes it.
-    fn resize(&self, resize: Resize) {
+    pub fn resize(&self, resize: Resize) {
         if let Router::Sharded(ring) = &mut *locked(&self.router) {
             *ring = Arc::new(ring.with(resize.index(), resize.adds));
         }
         self.changes.fetch_add(1, Relaxed);
         if !resize.adds {
             // If the server was down, others serve its keys from now on.
-            let need = Need {
-                slot: resize.index(),
-                may_use_replica: false,
-            };
-            self.successes.count(need, true);
-            locked(&self.removals).push((need.slot.into(), Instant::now()));
+            locked(&self.removals).push((resize.index().into(), Instant::now()));
         }
     }
 
     /// Returns the master, if there is only one and no cluster.
-    fn master(&self) -> Option<Peer> {
+    pub fn master(&self) -> Option<Peer> {
         let has_one = matches!(*locked(&self.router), Router::OneMaster);
         self.peer(self.owner(0)).filter(|_| has_one).cloned()
     }
 
     /// Replaces the only master after a failover.
-    fn change_master(&self, master: &Peer) {
+    pub fn change_master(&self, master: &Peer) {
         // Clients use the new master at once. A later time could lie after the end of their outage, and would not explain it.
         let seen = Instant::now();
         self.set_replicas([]);
@@ -445,22 +414,22 @@ pub impl Map {
     }
 
     /// Returns the times at which the only master was replaced.
-    fn failovers(&self) -> Vec<Instant> {
+    pub fn failovers(&self) -> Vec<Instant> {
         self.failovers.borrow().clone()
     }
 
     /// Returns how long a failover of the only master may take.
-    fn failover_time(&self) -> Duration {
+    pub fn failover_time(&self) -> Duration {
         self.outage.patience()
     }
 
     /// Returns each replica with its master.
-    fn replica_list(&self) -> Vec<(Peer, Peer)> {
+    pub fn replica_list(&self) -> Vec<(Peer, Peer)> {
         locked(&self.replicas).clone()
     }
 
     /// Assigns a range of hash slots to the node `master`. Returns `None` if there are too many nodes.
-    fn set_master(&self, slots: RangeInclusive<u16>, master: &Peer) -> Option<()> {
+    pub fn set_master(&self, slots: RangeInclusive<u16>, master: &Peer) -> Option<()> {
         let node = self.index_of(master)?;
         slots.for_each(|slot| self.set_owner(slot, node));
         Some(())
@@ -468,7 +437,7 @@ pub impl Map {
 
     /// Returns the index of the node `peer`, which is added to the map if it is new. `None` if there are too many
     /// nodes.
-    fn index_of(&self, peer: &Peer) -> Option<usize> {
+    pub fn index_of(&self, peer: &Peer) -> Option<usize> {
         let new = || Node {
             peer: peer.clone(),
             requests: AtomicU64::new(0),

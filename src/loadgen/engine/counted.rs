@@ -4,7 +4,7 @@ use super::{Engine, take_further};
 use crate::connection::Connection;
 use crate::lookups::is_absent;
 use crate::resp::scan::Reply;
-use cachebench_traffic::phase::encode::{EncoderExt as _, RequestKeys};
+use cachebench_traffic::phase::encode::RequestKeys;
 use cachebench_traffic::phase::reply_rules::Rule;
 
 impl Engine {

@@ -2,11 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::MapExt as _;
 use crate::cluster::{Destination, Map, Router, key_of_request};
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, ArgumentPart, Operation, SLOTS, text_bytes};
-use cachebench_traffic::EncoderExt as _;
 use cachebench_traffic::number_text::decimal_digits;
 use cachebench_traffic::phase::encode::{append_command, arguments};
 use cachebench_traffic::phase::phase_traffic::Source;

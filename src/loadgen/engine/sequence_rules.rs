@@ -1,6 +1,5 @@
 //! Defines for each operation how it is sent as a part of a sequence of commands.
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::Handling;
 use cachebench_model::plan::{

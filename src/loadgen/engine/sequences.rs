@@ -15,7 +15,6 @@ use crate::connection::{Connection, Sent};
 use crate::error::LoadError;
 use crate::lookups::integer;
 use crate::resp::scan::{Malformed, Reply, Step, elements, head};
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::reply_check::ReplyCheck;
 use cachebench_model::plan::{Operation, PhaseOptions, TransactionCommand};
 use cachebench_traffic::phase::batches;

@@ -7,7 +7,6 @@ use super::{Journal, Span, effects};
 use crate::connection::Sent;
 use crate::job::Job;
 use crate::resp::scan::{Reply, head, number};
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, KeyType, Write, command_keys};
 use cachebench_model::plan::{Argument, ArgumentPart, Operation, Values};
 

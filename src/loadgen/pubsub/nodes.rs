@@ -6,7 +6,6 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::subscribers::Subscriber;
-use crate::AccessExt as _;
 use crate::cluster::Map;
 use crate::job::Job;
 use crate::server_address::Access;

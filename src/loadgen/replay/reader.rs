@@ -9,12 +9,10 @@ use std::sync::{Arc, Mutex, OnceLock};
 use super::chunk::{Chunk, Condition, End, Recorded};
 use super::logged::{Databases, Sending};
 use super::{Asked, Batching, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of};
-use crate::AccessWireExt as _;
 use crate::job::Job;
 use cachebench_model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
 use cachebench_support::system;
 use cachebench_support::threads::locked;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::reactions::{Cue, Outcomes, Reactions, Script};
 use cachebench_traces::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
 use cachebench_traces::trace::timestamps::spread;
@@ -198,11 +196,10 @@ impl TraceReplay {
     }
 }
 
-#[easy_ext::ext(TraceReplayExt)]
-pub impl TraceReplay {
+impl TraceReplay {
     /// Creates a replay of `trace` for `job`. `has_times` tells whether the trace has different timestamps; it is only
     /// used with a virtual clock.
-    fn of(
+    pub fn of(
         (trace, reactions): (Trace, Arc<Reactions>),
         recording: &RecordedTrace,
         job: &Job<'_>,
@@ -267,7 +264,7 @@ pub impl TraceReplay {
     }
 
     /// Lets a FLUSHDB in the log also delete the keys that other replays with these `databases` have written.
-    fn share(&self, databases: &Arc<Mutex<Databases>>) {
+    pub fn share(&self, databases: &Arc<Mutex<Databases>>) {
         let mut reader = locked(&self.reader);
         if let Some(reader) = reader.as_mut() {
             reader.databases = Arc::clone(databases);
@@ -275,7 +272,7 @@ pub impl TraceReplay {
     }
 
     /// Has no effect unless the trace is a log of commands.
-    fn send_in_batches(&self, batching: Batching) {
+    pub fn send_in_batches(&self, batching: Batching) {
         let mut workers = locked(&self.workers);
         for worker in workers.iter_mut().flatten().filter(|worker| worker.is_log) {
             worker.batching = Some(batching);
@@ -283,14 +280,14 @@ pub impl TraceReplay {
     }
 
     /// Moves the thread that reads the trace to these cores, if there are any.
-    fn read_on(&self, cores: &[usize]) {
+    pub fn read_on(&self, cores: &[usize]) {
         if !cores.is_empty() {
             self.cores.get_or_init(|| cores.to_vec());
         }
     }
 
     /// Makes it write the keys that existed before the log, as fast as possible and without moving a virtual clock.
-    fn keep_only_initial_keys(&self) {
+    pub fn keep_only_initial_keys(&self) {
         let mut reader = locked(&self.reader);
         if let Some(reader) = reader.as_mut() {
             (reader.is_loading, reader.clock) = (true, Clock::Recorded);
@@ -302,12 +299,12 @@ pub impl TraceReplay {
             .for_each(|worker| worker.speed = None);
     }
 
-    fn gaps(&self) -> Option<String> {
+    pub fn gaps(&self) -> Option<String> {
         self.gaps.get().cloned()
     }
 
     /// Returns what was done with the records that were read so far.
-    fn coverage(&self) -> Coverage {
+    pub fn coverage(&self) -> Coverage {
         locked(&self.coverage).clone()
     }
 }

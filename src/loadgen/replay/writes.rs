@@ -7,7 +7,6 @@ use super::logged::{Databases, Sending};
 use crate::resp::value::Value;
 use cachebench_model::command_table::{Command, Flag, Growth};
 use cachebench_model::plan::Effect;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::key_uses::number;
 use cachebench_traces::reactions::{Cue, Reactions, Script};
 use cachebench_traces::trace::replayed::{Commands, Replayed};

@@ -185,10 +185,9 @@ impl Command {
     }
 }
 
-#[easy_ext::ext(OperationLookupExt)]
-pub impl Operation {
+impl Operation {
     /// The operation `set` as it is for keys that do not expire. Others stay as they are.
-    fn without_ttl(&self) -> Self {
+    pub fn without_ttl(&self) -> Self {
         let mut plain = self.clone();
         if self.words == Self::set(true).words {
             plain.words = Self::set(false).words;
@@ -198,7 +197,7 @@ pub impl Operation {
 
     /// The lookups of a request, and how many keys it looks up. The result is none if the table knows of none, or if the workload has
     /// given a read another effect.
-    fn lookups(&self) -> Option<(Lookup, u64)> {
+    pub fn lookups(&self) -> Option<(Lookup, u64)> {
         let arguments = known_arguments(&self.words);
         let command = Command::find(&arguments)?;
         let texts = arguments.iter().map(|argument| match argument {
@@ -215,7 +214,7 @@ pub impl Operation {
     }
 
     /// The result of [`Self::lookups`], unless the effect of the operation already says how the server counts it.
-    fn special_lookups(&self) -> Option<(Lookup, u64)> {
+    pub fn special_lookups(&self) -> Option<(Lookup, u64)> {
         self.lookups().filter(|(lookup, keys)| {
             !matches!(
                 (lookup.miss, self.effect, keys),
@@ -227,7 +226,7 @@ pub impl Operation {
         })
     }
 
-    fn has_unclear_misses(&self) -> bool {
+    pub fn has_unclear_misses(&self) -> bool {
         self.lookups()
             .is_some_and(|(lookup, _)| lookup.may_be_unclear())
     }

@@ -101,10 +101,9 @@ impl Values {
     }
 }
 
-#[easy_ext::ext(ValuesExt)]
-pub impl Values {
+impl Values {
     /// The plan for a trace without a workload has the template `{i}`, which stands for unknown sizes.
-    fn have_sizes(&self) -> bool {
+    pub fn have_sizes(&self) -> bool {
         !matches!(self, Self::Template(text) if text.before.is_empty() && text.after.is_empty())
     }
 }
@@ -140,10 +139,9 @@ impl GeneratedValues {
     }
 }
 
-#[easy_ext::ext(GeneratedValuesExt)]
-pub impl GeneratedValues {
+impl GeneratedValues {
     /// The size of a value if a workload does not set `values`.
-    const USUAL_BYTES: u64 = 100;
+    pub const USUAL_BYTES: u64 = 100;
 }
 
 /// The kind of bytes in generated values.

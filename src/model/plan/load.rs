@@ -16,7 +16,6 @@ use super::masked::mask_arguments;
 use super::operation::{Effect, Operation};
 use super::search::Search;
 use super::{Cycle, PhaseOptions, TimeNotation};
-use crate::OperationLookupExt as _;
 
 /// One step of a workload, which sends requests or pauses.
 #[derive(Debug, Clone, PartialEq)]

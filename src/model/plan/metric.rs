@@ -667,11 +667,47 @@ mod tests {
 
     #[test]
     fn only_a_change_for_the_worse_counts() {
-        assert_eq!(Measure::HitRatio.better().worse_by(0.5, 0.9), 0.0);
-        assert_eq!(Measure::HitRatio.better().worse_by(0.75, 0.5), 0.25);
-        assert_eq!(Metric::EvictedKeys.better().worse_by(10.0, 4.0), 0.0);
-        assert_eq!(Metric::EvictedKeys.better().worse_by(4.0, 10.0), 6.0);
-        assert_eq!(Measure::Distinct.better().worse_by(4.0, 3.0), 1.0);
-        assert_eq!(Measure::Distinct.better().worse_by(3.0, 4.0), 1.0);
+        assert_eq!(
+            PhaseMeasure::HitRatio
+                .definition()
+                .better
+                .worse_by(0.5, 0.9),
+            0.0
+        );
+        assert_eq!(
+            PhaseMeasure::HitRatio
+                .definition()
+                .better
+                .worse_by(0.75, 0.5),
+            0.25
+        );
+        assert_eq!(
+            RunMeasure::EvictedKeys
+                .definition()
+                .better
+                .worse_by(10.0, 4.0),
+            0.0
+        );
+        assert_eq!(
+            RunMeasure::EvictedKeys
+                .definition()
+                .better
+                .worse_by(4.0, 10.0),
+            6.0
+        );
+        assert_eq!(
+            PhaseMeasure::Distinct
+                .definition()
+                .better
+                .worse_by(4.0, 3.0),
+            1.0
+        );
+        assert_eq!(
+            PhaseMeasure::Distinct
+                .definition()
+                .better
+                .worse_by(3.0, 4.0),
+            1.0
+        );
     }
 }

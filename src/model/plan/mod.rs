@@ -28,7 +28,6 @@ pub(crate) mod operation;
 pub mod outside_files;
 mod phase_options;
 pub(crate) mod question;
-mod released;
 pub mod reply_check;
 mod scaling;
 pub mod search;
@@ -50,7 +49,6 @@ use crate::command_table::Write;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::OperationExt as _;
 pub use application::{
     Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
     LocalCapacity, OnWrite, Origin,
@@ -406,9 +404,8 @@ pub struct Survival {
     pub groups: Vec<Group>,
 }
 
-#[easy_ext::ext(SurvivalExt)]
-pub impl Survival {
-    fn group_names(&self) -> Vec<&str> {
+impl Survival {
+    pub fn group_names(&self) -> Vec<&str> {
         self.groups.iter().map(|one| one.name.as_str()).collect()
     }
 }

@@ -115,15 +115,14 @@ impl Argument {
     }
 }
 
-#[easy_ext::ext(ArgumentPartExt)]
-pub impl ArgumentPart {
+impl ArgumentPart {
     /// The part for `{draw}`, whose number has at least this many digits.
-    fn draw(digits: u8) -> Self {
+    pub fn draw(digits: u8) -> Self {
         Self::Number(digits.into()..digits.into())
     }
 
     /// The least number of digits, if the part is `{draw}`.
-    fn digits_of_draw(&self) -> Option<usize> {
+    pub fn digits_of_draw(&self) -> Option<usize> {
         match self {
             Self::Number(range) if range.is_empty() => {
                 Some(range.start.min(u8::MAX.into()) as usize)
@@ -379,10 +378,9 @@ impl Operation {
     }
 }
 
-#[easy_ext::ext(OperationExt)]
-pub impl Operation {
+impl Operation {
     /// An operation that makes up all requests of its phase.
-    fn new(name: &str, words: Vec<Argument>, effect: Effect) -> Self {
+    pub fn new(name: &str, words: Vec<Argument>, effect: Effect) -> Self {
         Self {
             name: name.to_owned(),
             share: 1.0,
@@ -395,39 +393,39 @@ pub impl Operation {
     }
 
     /// The operation `pexpire`, which sends `PEXPIRE key milliseconds` with the TTL of the phase.
-    fn pexpire() -> Self {
+    pub fn pexpire() -> Self {
         let mut pexpire = Self::on_key("pexpire", "PEXPIRE", Effect::Alter);
         pexpire.words.push(Argument::One(vec![ArgumentPart::TtlMs]));
         pexpire
     }
 
     /// Whether this is the operation `set` for keys of another type than string, such as HSET with all fields of a hash.
-    fn is_typed_set(&self) -> bool {
+    pub fn is_typed_set(&self) -> bool {
         let plain = Self::set(false);
         self.name == plain.name && self.command() != plain.command() && self.keys() == 1
     }
 
     /// Adds the option `PX` with the time to live of the phase to a SET command.
-    fn expire(&mut self) {
+    pub fn expire(&mut self) {
         self.words.extend(Self::ttl_option());
     }
 
     /// Reverses [`expire`](Self::expire).
-    fn persist(&mut self) {
+    pub fn persist(&mut self) {
         if let Some(rest) = self.words.strip_suffix(&Self::ttl_option()) {
             self.words.truncate(rest.len());
         }
     }
 
     /// How often the command contains `{draw}`.
-    fn draws(&self) -> usize {
+    pub fn draws(&self) -> usize {
         parts(&self.words)
             .filter_map(ArgumentPart::digits_of_draw)
             .count()
     }
 
     /// How many keys are drawn for a request besides its first: those of `{draw}`, or else those that it names.
-    fn further_keys(&self) -> usize {
+    pub fn further_keys(&self) -> usize {
         match self.draws() {
             0 => self.keys().saturating_sub(1) as usize,
             draws => draws,
@@ -435,14 +433,14 @@ pub impl Operation {
     }
 
     /// Whether the command contains the name or the number of the request's key.
-    fn uses_its_key(&self) -> bool {
+    pub fn uses_its_key(&self) -> bool {
         let is_key =
             |part: &ArgumentPart| matches!(part, ArgumentPart::Key | ArgumentPart::KeyNumber(_));
         self.names_its_keys() || parts(&self.words).any(is_key)
     }
 
     /// Whether the command can write or delete anything. A script or an unknown command can.
-    fn may_change_data(&self) -> bool {
+    pub fn may_change_data(&self) -> bool {
         let may_write =
             |command: &Command| command.has(Flag::Write) || command.has(Flag::Scripting);
         matches!(self.effect, Effect::Write | Effect::Alter | Effect::Delete)
@@ -450,17 +448,17 @@ pub impl Operation {
     }
 
     /// Like [`Self::may_change_data`], but trusts a workload which says that its script only reads.
-    fn is_write(&self) -> bool {
+    pub fn is_write(&self) -> bool {
         (self.may_change_data() || self.write().is_some()) && !self.only_reads()
     }
 
     /// Whether the command waits for data, as BLPOP does.
-    fn blocks(&self) -> bool {
+    pub fn blocks(&self) -> bool {
         self.longest_wait() != Some(Duration::ZERO)
     }
 
     /// Like [`Self::longest_wait`], and also for the commands that wait for replicas.
-    fn longest_silence(&self) -> Option<Duration> {
+    pub fn longest_silence(&self) -> Option<Duration> {
         let is_wait = ["wait", "waitaof"]
             .iter()
             .any(|name| self.command().eq_ignore_ascii_case(name));
@@ -475,7 +473,7 @@ pub impl Operation {
     }
 
     /// For how long the command may wait for data; `None` without a known limit.
-    fn longest_wait(&self) -> Option<Duration> {
+    pub fn longest_wait(&self) -> Option<Duration> {
         let arguments = command_keys::known_arguments(&self.words);
         let command = Command::find(&arguments);
         command.map_or(Some(Duration::ZERO), |command| {
@@ -484,35 +482,35 @@ pub impl Operation {
     }
 
     /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.
-    fn write(&self) -> Option<(&'static Command, Write)> {
+    pub fn write(&self) -> Option<(&'static Command, Write)> {
         let command = Command::find(&command_keys::known_arguments(&self.words))?;
         (!self.expires_at_a_date()).then_some((command, command.write?))
     }
 
     /// The places of the keys among the words of a request; none if the command is unknown or names no keys.
-    fn key_indices(&self) -> Option<Vec<usize>> {
+    pub fn key_indices(&self) -> Option<Vec<usize>> {
         let arguments = command_keys::known_arguments(&self.words);
         let keys = Command::find(&arguments)?.keys(&arguments).ok();
         keys.filter(|keys| !keys.is_empty())
     }
 
     /// Whether the command can delete keys that it does not name, as FLUSHDB and a script without keys can.
-    fn may_delete_any_key(&self) -> bool {
+    pub fn may_delete_any_key(&self) -> bool {
         self.is_write() && Command::named(self.command()).is_some() && self.key_indices().is_none()
     }
 
     /// Whether a version or a count for each key is too little to find out whether this write was lost.
-    fn needs_journal(&self) -> bool {
+    pub fn needs_journal(&self) -> bool {
         self.is_write() && !self.keeps_value() && self.counting_key().is_none()
     }
 
     /// `None` for a command that only overwrites, as SET and HSET do.
-    fn growth(&self) -> Option<Growth> {
+    pub fn growth(&self) -> Option<Growth> {
         Command::named(self.command())?.growth(|option| self.has_option(option))
     }
 
     /// Whether the command has an option with which it may leave a key or its TTL as it was. `NX` makes sure that a key exists.
-    fn has_condition(&self) -> bool {
+    pub fn has_condition(&self) -> bool {
         let of_ttl = self.effect == Effect::Alter
             && ["nx", "gt", "lt"]
                 .iter()
@@ -521,7 +519,7 @@ pub impl Operation {
     }
 
     /// Whether the command removes no key, and certainly creates its key if it writes at all.
-    fn only_adds(&self) -> bool {
+    pub fn only_adds(&self) -> bool {
         !self.may_change_data()
             || self.keeps_value()
             || self.words == Self::set(true).words
@@ -530,7 +528,7 @@ pub impl Operation {
     }
 
     /// Whether the command is GET or MGET for keys of the workload, so that the size of each value is known even after a miss.
-    fn reads_whole_values(&self) -> bool {
+    pub fn reads_whole_values(&self) -> bool {
         let is_called = |name: &str| self.command().eq_ignore_ascii_case(name);
         match self.words.as_slice() {
             [_, keys] => {

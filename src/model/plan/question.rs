@@ -5,9 +5,8 @@ use super::metric::{AnyMetric, FigureKind};
 use super::{Directive, Expectation, Load, Plan};
 use cachebench_support::lists::distinct;
 
-#[easy_ext::ext(DirectiveExt)]
-pub impl Directive {
-    fn new(name: &str, value: impl Into<String>) -> Self {
+impl Directive {
+    pub fn new(name: &str, value: impl Into<String>) -> Self {
         Self {
             name: name.to_owned(),
             value: value.into(),
@@ -15,14 +14,14 @@ pub impl Directive {
     }
 
     /// Whether the directive with this name decides which keys a full server keeps.
-    fn steers_eviction(name: &str) -> bool {
+    pub fn steers_eviction(name: &str) -> bool {
         ["maxmemory", "lfu-", "lru-"]
             .iter()
             .any(|start| name.starts_with(start))
     }
 
     /// Whether it decides how the values of a type are encoded, as `hash-max-listpack-entries` does.
-    fn limits_encoding(name: &str) -> bool {
+    pub fn limits_encoding(name: &str) -> bool {
         ["hash-", "list-", "set-", "zset-", "stream-", "hll-"]
             .iter()
             .any(|start| name.starts_with(start))

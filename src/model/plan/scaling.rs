@@ -4,7 +4,6 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::{FollowUp, FollowUpCondition, Operation, Phase, PhaseEnd, Plan, Ttl};
-use crate::OperationExt as _;
 
 /// What `capacity` with `scale: true` asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! Decides whether other repetitions may run during the `settle` of one.
 
 use super::{Directive, Load, Operation, Plan, Target};
-use crate::DirectiveExt as _;
 use crate::command_table::{Command, Flag};
 
 impl Plan {

@@ -158,10 +158,9 @@ pub enum ClockKind {
     Real,
 }
 
-#[easy_ext::ext(ClockKindExt)]
-pub impl ClockKind {
+impl ClockKind {
     /// The word for the clock in a recording.
-    fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Virtual => "virtual",
             Self::Real => "real",

@@ -12,11 +12,9 @@ use super::fates::{Fate, MissCause};
 use super::records::{FanOutRecord, Latency, PhaseRecord, Reads, Repetition, VariantRecord};
 use super::stalls::Stalls;
 use super::steady_state::Relation;
-use crate::ReadsExt as _;
 use crate::plan::Plan;
 use crate::plan::metric::{AnyMetric, Combine, Definition, Part, PhaseMeasure, RunMeasure, Topic};
 use crate::stats::Summary;
-use crate::{SampleExt as _, SurvivalExt as _};
 use cachebench_support::lists::distinct;
 
 /// The requests that a [`PhaseMeasure`] describes. Names instead of indices let it apply to recordings with different plans.

@@ -5,7 +5,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::Recording;
-use crate::ClockKindExt as _;
 use crate::plan::{ClockKind, Target};
 use cachebench_support::mask;
 

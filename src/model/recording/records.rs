@@ -123,13 +123,12 @@ pub struct Machine {
     pub memory_bytes: u64,
 }
 
-#[easy_ext::ext(MachineExt)]
-pub impl Machine {
+impl Machine {
     /// The `processor` of a system that does not name it.
-    const UNKNOWN_PROCESSOR: &'static str = "unknown";
+    pub const UNKNOWN_PROCESSOR: &'static str = "unknown";
 
     /// Whether the system counts how long a thread has waited for a CPU, which is `client_delayed_s` of a phase.
-    fn counts_delays(&self) -> bool {
+    pub fn counts_delays(&self) -> bool {
         !self.system.starts_with("macos")
     }
 }
@@ -951,10 +950,9 @@ pub fn requests_of_serving_nodes<'a>(
     used
 }
 
-#[easy_ext::ext(ClusterLoadExt)]
-pub impl ClusterLoad {
+impl ClusterLoad {
     /// Whether the nodes are those of a Redis Cluster.
-    fn has_hash_slots(&self) -> bool {
+    pub fn has_hash_slots(&self) -> bool {
         self.slots_per_range != u64::from(crate::plan::SLOTS)
     }
 }
@@ -1008,10 +1006,9 @@ pub struct Reads {
     pub misses: u64,
 }
 
-#[easy_ext::ext(ReadsExt)]
-pub impl Reads {
+impl Reads {
     /// Returns the hits divided by the reads, or `None` without reads.
-    fn hit_ratio(self) -> Option<f64> {
+    pub fn hit_ratio(self) -> Option<f64> {
         let reads = self.hits as f64 + self.misses as f64;
         (reads > 0.0).then(|| self.hits as f64 / reads)
     }
@@ -1147,9 +1144,8 @@ pub struct Sample {
     pub cpu_s: f64,
 }
 
-#[easy_ext::ext(SampleExt)]
-pub impl Sample {
-    fn fragmentation(&self) -> f64 {
+impl Sample {
+    pub fn fragmentation(&self) -> f64 {
         self.rss_bytes as f64 / self.used_memory_bytes as f64
     }
 }

@@ -9,7 +9,6 @@ use super::records::{
     Repetition, VariantRecord,
 };
 use super::warning::{Kind, Warning};
-use crate::ClusterLoadExt as _;
 
 /// An outage that no event explains.
 #[derive(Debug, Clone)]

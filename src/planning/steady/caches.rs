@@ -3,7 +3,6 @@
 use std::thread;
 
 use crate::described::steady_traffic::SteadyTraffic;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{Expectation, MEMORY_LIKE, Phase, Plan};
 use cachebench_model::recording::steady_state::{Relation, SteadySpace, SteadyState};

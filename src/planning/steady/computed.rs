@@ -4,7 +4,6 @@ use std::thread;
 
 use super::caches::{Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Expectation, Plan};

@@ -2,7 +2,6 @@
 
 use super::unsteady::{self, Answered};
 use super::{Caches, auto_warm_up, computed};
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::server_memory::ServerMemory;

@@ -9,7 +9,6 @@ use super::timing::Timing;
 use super::{
     NEVER_STORED, Prediction, Purpose, SALE, SALE_FILE, SMALL_SALE_FILE, START, Space, Traffic,
 };
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::{KeyRequest, KeyType};
 use cachebench_model::stats::format;

@@ -7,7 +7,6 @@ use crate::panel::Panel;
 use crate::theme;
 use crate::theme::Ink;
 use cachebench_model::stats::format;
-use cachebench_sizing::CurveExt as _;
 use cachebench_sizing::answer::{Curve, Estimate};
 
 /// Number of positions at which a curve is drawn.

@@ -1,6 +1,5 @@
 //! The metrics that a comparison of recordings contains.
 
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure, Topic, compared};
 use cachebench_model::recording::metric::{Scope, Selector, phase_names};

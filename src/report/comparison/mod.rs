@@ -20,7 +20,6 @@ pub use change::{Change, Verdict};
 
 use super::ReportError;
 use super::plot_files::{self, Pngs};
-use crate::ComparisonFiguresSectionsExt as _;
 use cachebench_files::own_files::finish_report;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{FigureKind, Topic};
@@ -60,6 +59,8 @@ const UNCLEAR_NOTE: &str = "\"unclear\" means that chance, a busy machine or fai
 /// A comparison of recordings. Times are in seconds, sizes in bytes, ratios from 0 to 1.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct ComparisonFigures {
+    /// The verdict: whether each recording is better or worse than the first, and in what.
+    pub answer: String,
     /// The name and version of this JSON format, [`SCHEMA`].
     pub schema: String,
     /// Name of the workload.
@@ -74,24 +75,6 @@ pub struct ComparisonFigures {
     pub notes: Vec<String>,
     /// The paths of the files with the HTML page and the plots.
     pub files: Vec<String>,
-}
-
-/// A comparison of recordings. Times are in seconds, sizes in bytes, ratios from 0 to 1.
-// The answer is no field of `ComparisonFigures`, because programs build that with a struct literal.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(title = "ComparisonFigures")]
-pub struct WithAnswer {
-    /// The verdict: whether each recording is better or worse than the first, and in what.
-    pub answer: String,
-    #[serde(flatten)]
-    pub figures: ComparisonFigures,
-}
-
-impl WithAnswer {
-    pub fn of(recordings: &[(String, Recording)], figures: ComparisonFigures) -> Self {
-        let answer = verdict::verdict(recordings);
-        Self { answer, figures }
-    }
 }
 
 /// One of the compared recordings.
@@ -190,10 +173,9 @@ impl Row {
     }
 }
 
-#[easy_ext::ext(ComparisonFiguresExt)]
-pub impl ComparisonFigures {
+impl ComparisonFigures {
     /// Compares `recordings`, given with the names of their files.
-    fn new(recordings: &[(String, Recording)]) -> Self {
+    pub fn new(recordings: &[(String, Recording)]) -> Self {
         let first = recordings.first().map(|(_, one)| one);
         let compared = recordings
             .iter()
@@ -225,6 +207,7 @@ pub impl ComparisonFigures {
         });
         let unclear = is_unclear.then(|| UNCLEAR_NOTE.to_owned());
         Self {
+            answer: verdict::verdict(recordings),
             schema: SCHEMA.to_owned(),
             workload: first.map_or_else(String::new, |one| one.plan.name.clone()),
             question: first.map_or_else(String::new, |one| one.plan.question.clone()),
@@ -429,7 +412,7 @@ pub fn write(
             files.extend(plot_files::write(&plot.svg, &name, folder, pngs)?);
         }
     }
-    let report = figures.describe(&verdict::verdict(recordings), commits, &overlays);
+    let report = figures.describe(commits, &overlays);
     let page = plot_files::write_page(&report, &folder.join(PAGE_FILE))?;
     files.extend(plot_files::write_answer(&report, folder)?);
     files.push(page.clone());

@@ -139,9 +139,8 @@ impl ComparisonFigures {
     }
 }
 
-#[easy_ext::ext(ComparisonFiguresSectionsExt)]
-pub impl ComparisonFigures {
-    fn describe(&self, answer: &str, commits: &[Provenance], overlays: &[Overlay]) -> Document {
+impl ComparisonFigures {
+    pub fn describe(&self, commits: &[Provenance], overlays: &[Overlay]) -> Document {
         let runs = || {
             self.recordings
                 .iter()
@@ -169,7 +168,7 @@ pub impl ComparisonFigures {
                 names.len(),
                 names.join(", ")
             )),
-            answer: prose(answer),
+            answer: prose(&self.answer),
             sections,
             ..Document::default()
         }

@@ -5,16 +5,11 @@ use super::sections::{mark, with_checks};
 use super::{GateFigures, Kind, Passage, ab_tests};
 use crate::document::{Block, Cell, Column, Section, TableOf, Text, Tone, detail, quoted, strong};
 use cachebench_model::stats::format;
-use cachebench_verdicts::AbMetricExt as _;
-use cachebench_verdicts::FindingExt as _;
-use cachebench_verdicts::JudgementExt as _;
-use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::Contested;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
 use cachebench_verdicts::gate::ab::{AbMetric, CommandFinding, Finding, Judgement};
 use cachebench_verdicts::gate::ab_decision::Verdict;
 use cachebench_verdicts::gate::checks::Timed;
-use cachebench_workload::AmountExt as _;
 
 impl GateFigures {
     pub(super) fn ab_test(&self, suite: &AbSuite) -> Section {

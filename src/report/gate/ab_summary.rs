@@ -7,8 +7,6 @@ use crate::document::as_code;
 use crate::headline::capitalized;
 use cachebench_model::plan::Unit;
 use cachebench_model::stats::format;
-use cachebench_verdicts::AbMetricExt as _;
-use cachebench_verdicts::JudgementExt as _;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
 use cachebench_verdicts::gate::ab::{AbMetric, Finding};
 use cachebench_verdicts::gate::ab_decision::Verdict;

@@ -4,8 +4,6 @@ use super::Passage;
 use super::sections::mark;
 use crate::document::{Cell, Column, RowStyle, TableOf, strong};
 use cachebench_model::stats::format;
-use cachebench_verdicts::JudgementExt as _;
-use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
 use cachebench_verdicts::gate::ab::{AbMetric, Finding};
 use cachebench_verdicts::gate::ab_decision::Verdict;

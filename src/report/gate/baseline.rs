@@ -9,7 +9,6 @@ use cachebench_model::plan::Unit;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
 use cachebench_plot::{Svg, baseline_changes};
-use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::difference::{Difference, Margin};
 use cachebench_verdicts::gate::exact::{self, ExactGate, FigureGate};
 

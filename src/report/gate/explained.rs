@@ -8,14 +8,13 @@ use serde::Serialize;
 use super::baseline::{self, Row};
 use super::first_line::Change;
 use super::traces::ByPattern;
-use super::{GateFigures, SCHEMA, SPEED_NOTE, ab_notes, ab_summary, checks, failures};
+use super::{GateFigures, SCHEMA, SPEED_NOTE, ab_notes, ab_summary, checks};
 use super::{candidate, not_compared, whole_runs};
 use crate::document::{Section, as_code};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning;
-use cachebench_verdicts::AbResultExt as _;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest, Untimed};
 use cachebench_verdicts::gate::ab::{AbMetric, Judgement};
 use cachebench_verdicts::gate::ab_decision::Verdict;
@@ -125,7 +124,6 @@ impl From<&TimedTest> for TestFigures {
 
 impl Explained {
     pub fn of(results: &Results<'_>, basis: &Basis<'_>) -> Self {
-        let many = results.recording.is_some_and(|one| one.variants.len() > 1);
         let decided = results.checks();
         let verdict = results.verdict(&decided);
         let mut context = Context::of(results, basis);
@@ -139,8 +137,6 @@ impl Explained {
         let checks;
         (checks, context.changes) = worded.map(|one| (one.check, one.change)).unzip();
         let mut notes = context.notes_on_baseline();
-        let (inherited, _) = results.failures();
-        notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
         notes.extend(context.suite.iter().flat_map(ab_notes::notes));
         notes.extend(other_notes(results, basis));
         let figures = GateFigures {

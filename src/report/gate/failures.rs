@@ -46,17 +46,6 @@ pub(super) fn unexpected(one: &Unexpected, many: bool) -> (String, String) {
     (in_variant(&one.variant, &one.name, many), detail)
 }
 
-/// The note for failures that pass only because an earlier release has accepted them with this baseline.
-pub(super) fn inherited(one: &Unexpected, many: bool) -> String {
-    format!(
-        "{}: {}, no more than in the baseline. This passes only with a baseline from an earlier release of cachebench; before you \
-         record a new one, {}.",
-        in_variant(&one.variant, &one.name, many),
-        happened(one),
-        advice(&one.name, one.most)
-    )
-}
-
 pub(super) fn wrong_nils(nils: &WrongNils, many: bool) -> (String, String) {
     let name = format!("{}.misses", nils.phase);
     let detail = format!(
@@ -76,11 +65,6 @@ pub(super) fn of_contest(gate: &FailureGate, has_only_spoilt_speed: bool) -> (St
             "damaged values",
             "values differ from what was written",
             "corrupt < 100",
-        ),
-        Failure::LostDelivery => (
-            "lost",
-            "deliveries of acknowledged messages were lost",
-            "lost < 100",
         ),
     };
     let phase = &gate.phase;

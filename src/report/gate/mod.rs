@@ -28,11 +28,9 @@ use serde::Serialize;
 
 use super::ReportError;
 use super::plot_files::{self, Pngs};
-use crate::GateFiguresExt as _;
 use cachebench_files::own_files::finish_report;
 use cachebench_model::recording::records::{Outcome, Server};
 use cachebench_plot as plot;
-use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::Contested;
 use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::exact::ExactGate;

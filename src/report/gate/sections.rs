@@ -63,10 +63,9 @@ impl GateFigures {
     }
 }
 
-#[easy_ext::ext(GateFiguresExt)]
-pub impl GateFigures {
+impl GateFigures {
     /// Like [`Self::describe`], with what explains the verdict.
-    fn explain(&self, context: &Context, svg: Option<Svg>) -> Document {
+    pub fn explain(&self, context: &Context, svg: Option<Svg>) -> Document {
         let title = match self.verdict {
             Passage::Passed => "Passed",
             Passage::Failed => "Failed",

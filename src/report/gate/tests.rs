@@ -1,14 +1,25 @@
 //! Tests the result of gates in every output format, with recordings and pairs that are made up.
 
 use super::{Basis, Explained, GateFigures, Kind, Passage, junit, markdown, text};
-use crate::released::Parts;
 use cachebench_model::recording::fixture::{hostile, lru_flood, zipf_read};
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_verdicts::gate::ab::{AbMetric, Amount, judge, suite::AbSuite};
-use cachebench_verdicts::gate::ab_decision::{Figures, Pair};
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules, Samples, judge, suite::AbSuite};
+use cachebench_verdicts::gate::ab_decision::{Decision, Figures, Pair};
 use cachebench_verdicts::gate::checks::Results;
-use cachebench_verdicts::gate::released::decide;
 use cachebench_verdicts::gate::{AbResult, Contested, exact};
+
+fn decide(pairs: &[Pair]) -> Decision {
+    let pairs: Vec<Samples> = pairs.iter().map(Samples::from).collect();
+    Decision::from(&judge(&pairs, &Rules::default()))
+}
+
+fn suite(contest: &Contested) -> AbSuite {
+    AbSuite::of(contest.into())
+}
+
+fn gate(results: &Results<'_>) -> GateFigures {
+    Explained::of(results, &Basis::default()).figures
+}
 
 fn contested(cost: f64) -> Contested {
     let figures = |cost: f64| Figures {
@@ -51,13 +62,13 @@ fn whole_gate(cost: f64) -> GateFigures {
         .last_mut()
         .unwrap()
         .evicted_keys += 900;
-    let exact = exact::decide(&baseline, &recording, &[]);
-    GateFigures::of(&Parts {
-        recording: Some(&(&recording).into()),
-        baseline: Some(&(&baseline).into()),
-        exact: &exact,
-        contest: Some(&contested(cost)),
-        ..Parts::default()
+    let exact = exact::compare(&baseline, &recording, &[]);
+    gate(&Results {
+        recording: Some(&recording),
+        baseline: Some(&baseline),
+        figures: &exact,
+        ab_test: Some(&suite(&contested(cost))),
+        ..Results::default()
     })
 }
 
@@ -77,9 +88,9 @@ fn the_page_lists_failed_checks_and_plots_the_pairs() {
     ] {
         assert!(page.contains(words), "no {words}");
     }
-    let hostile = GateFigures::of(&Parts {
-        recording: Some(&(&hostile()).into()),
-        ..Parts::default()
+    let hostile = gate(&Results {
+        recording: Some(&hostile()),
+        ..Results::default()
     });
     let files = super::write(&hostile, folder.path()).unwrap();
     let page = std::fs::read_to_string(&files[0]).unwrap();
@@ -132,9 +143,9 @@ fn every_format_names_the_errors_of_an_ab_test() {
         .pairs
         .iter_mut()
         .for_each(|pair| pair.candidate.errors = 50_000);
-    let figures = GateFigures::of(&Parts {
-        contest: Some(&contest),
-        ..Parts::default()
+    let figures = gate(&Results {
+        ab_test: Some(&suite(&contest)),
+        ..Results::default()
     });
     let page = crate::document::html::render(&figures.describe(None));
     for shown in [
@@ -151,9 +162,9 @@ fn every_format_names_the_errors_of_an_ab_test() {
 
 #[test]
 fn inconclusive_checks_fail_only_with_strict() {
-    let figures = GateFigures::of(&Parts {
-        contest: Some(&contested(1.03)),
-        ..Parts::default()
+    let figures = gate(&Results {
+        ab_test: Some(&suite(&contested(1.03))),
+        ..Results::default()
     });
     assert_eq!(figures.verdict, Passage::CannotTell, "{figures:?}");
     let failures = |is_strict| {
@@ -176,11 +187,11 @@ fn an_incomplete_gate_does_not_pass() {
     recording.expectations.clear();
     let mut contest = contested(1.0);
     let verdict = |contest: &Contested, stopped| {
-        let figures = GateFigures::of(&Parts {
-            recording: Some(&(&recording).into()),
-            contest: Some(contest),
+        let figures = gate(&Results {
+            recording: Some(&recording),
+            ab_test: Some(&suite(contest)),
             stopped,
-            ..Parts::default()
+            ..Results::default()
         });
         (figures.verdict, figures.sentence())
     };
@@ -206,12 +217,16 @@ fn a_tolerance_is_recommended_only_if_none_was_given() {
     let clock = cachebench_model::plan::ClockKind::Real;
     recording.plan.target = cachebench_model::plan::Target::Embedded { clock };
     let advice = |has_tolerance| {
-        let figures = GateFigures::of(&Parts {
-            recording: Some(&(&recording).into()),
-            baseline: Some(&(&recording).into()),
+        let results = Results {
+            recording: Some(&recording),
+            baseline: Some(&recording),
+            ..Results::default()
+        };
+        let basis = Basis {
             has_tolerance,
-            ..Parts::default()
-        });
+            ..Basis::default()
+        };
+        let figures = Explained::of(&results, &basis).figures;
         let check = figures.of_kind(Kind::Exact).next().unwrap();
         assert_eq!(check.outcome, Passage::CannotTell);
         check.detail.clone()
@@ -232,9 +247,9 @@ fn a_noisy_machine_makes_the_verdict_inconclusive() {
         pair.again.as_mut().unwrap().throughput *= 0.8;
     }
     contest.decision = decide(&contest.pairs);
-    let figures = GateFigures::of(&Parts {
-        contest: Some(&contest),
-        ..Parts::default()
+    let figures = gate(&Results {
+        ab_test: Some(&suite(&contest)),
+        ..Results::default()
     });
     let throughput = figures.of_kind(Kind::Comparison).next().unwrap();
     assert!(
@@ -259,9 +274,9 @@ fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
                 1.0 + spread * (f64::from(index) * 2.4).sin();
         }
         contest.decision = decide(&contest.pairs);
-        let figures = GateFigures::of(&Parts {
-            contest: Some(&contest),
-            ..Parts::default()
+        let figures = gate(&Results {
+            ab_test: Some(&suite(&contest)),
+            ..Results::default()
         });
         figures.notes[0].clone()
     };
@@ -277,9 +292,9 @@ fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
 #[test]
 fn names_are_escaped_in_every_format() {
     let recording = hostile();
-    let figures = GateFigures::of(&Parts {
-        recording: Some(&(&recording).into()),
-        ..Parts::default()
+    let figures = gate(&Results {
+        recording: Some(&recording),
+        ..Results::default()
     });
     assert!(!markdown::summary(&figures).contains("<script"));
     assert!(!junit::report(&figures, true).unwrap().contains("<script"));
@@ -304,10 +319,10 @@ fn a_gate_names_differences_in_the_configuration() {
     let configuration = &mut recording.server.configuration;
     configuration.insert("maxmemory-samples".to_owned(), "64".to_owned());
     let figures = |recording: &Recording| {
-        GateFigures::of(&Parts {
-            recording: Some(&recording.into()),
-            baseline: Some(&(&baseline).into()),
-            ..Parts::default()
+        gate(&Results {
+            recording: Some(recording),
+            baseline: Some(&baseline),
+            ..Results::default()
         })
     };
     let is_named = |note: &String| note.contains("maxmemory-samples 64 instead of ");

@@ -13,7 +13,6 @@ use cachebench_model::stats::format;
 use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 use cachebench_support::words::counted;
 use cachebench_traces::usage::table::PatternRow;
-use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::traces::limits::Objective;
 use cachebench_verdicts::gate::traces::{Comparison, Finding, Pair, Unjudged, Verdict};
 

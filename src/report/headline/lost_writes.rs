@@ -4,7 +4,6 @@ use super::draft::Draft;
 use super::run::Run;
 use super::words::{capitalized, count, counted, join, list};
 use crate::clients::loses_replies;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{Operation, Phase, Plan, Ttl};
 use cachebench_model::recording::metric::Scope;

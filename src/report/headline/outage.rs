@@ -7,7 +7,6 @@ use super::run::{Entry, Run};
 use super::subject::Subject;
 use super::words::{capitalized, counted, join, quoted};
 use super::{hit_ratio, single, survival};
-use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{ClusterAction, ClusterNode};
 use cachebench_model::recording::metric::{Scope, Selector};

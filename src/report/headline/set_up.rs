@@ -3,7 +3,6 @@
 use super::draft::Draft;
 use super::run::{Run, Variant};
 use super::subject::Subject;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::PhaseMeasure::{HitRatio, Hits, Misses};
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};

@@ -3,7 +3,6 @@
 use super::model::Series;
 use super::run::in_phase;
 use super::words::quoted;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Plan, Unit};
 use cachebench_model::recording::metric::{Scope, Selector};

@@ -8,7 +8,6 @@ use crate::document::{
     prose,
 };
 use cachebench_model::stats::format;
-use cachebench_sizing::KeyGrowthExt as _;
 use cachebench_sizing::answer::{Answer, Order};
 use cachebench_sizing::details::{Compared, Details, PatternFigures, PatternResult, TodayCheck};
 use cachebench_sizing::words;

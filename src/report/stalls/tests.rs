@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 
 use crate::document::one_screen::{self, Screen};
-use crate::{Figures, FiguresExt as _, describe};
+use crate::{Figures, describe};
 use cachebench_model::recording::counts::Bytes;
 use cachebench_model::recording::fixture::{self, stall};
 use cachebench_model::recording::network::Network;

@@ -3,7 +3,6 @@
 
 use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
 use cachebench_verdicts::gate::ab_decision::Verdict;
-use cachebench_workload::tolerance::AmountExt as _;
 
 /// The metrics that vary little enough to show a change after a single start of the servers.
 const STEADY_METRICS: [AbMetric; 3] = [
@@ -44,7 +43,6 @@ mod tests {
     use cachebench_verdicts::gate::ab::{Latencies, Sample};
     use cachebench_verdicts::gate::ab_decision::Figures;
     use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
-    use cachebench_verdicts::{SampleExt as _, SamplesExt as _};
 
     #[test]
     fn more_cpu_time_is_a_change_whichever_metric_is_judged() {

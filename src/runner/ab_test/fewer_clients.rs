@@ -10,7 +10,6 @@ use super::Timing;
 use super::early_signs::suggests_more_cpu_time;
 use super::passes::ROUNDS;
 use super::timed::AbRun;
-use cachebench_verdicts::SampleExt as _;
 use cachebench_verdicts::gate::ab_decision::Verdict;
 
 /// Reducing so few clients would gain little, and lose all concurrency.

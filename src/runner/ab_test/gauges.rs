@@ -1,7 +1,5 @@
 //! Reads the memory and the CPU time of the servers in an A/B test.
 
-use cachebench_targets::CpuTimesExt as _;
-use cachebench_targets::RunningTargetExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

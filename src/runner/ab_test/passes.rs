@@ -12,10 +12,7 @@ use super::whole::length_factor;
 use super::{AbProgress, Test, Timing};
 use crate::RunError;
 use cachebench_loadgen::counters::{MeasuredKind, add_operation};
-use cachebench_loadgen::{
-    InterleavedLoad, InterleavedLoadExt as _, LoadError, SliceResult, ThreadUsage,
-};
-use cachebench_model::OperationExt as _;
+use cachebench_loadgen::{InterleavedLoad, LoadError, SliceResult, ThreadUsage};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Load, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Load, Phase, PhaseEnd, Plan, Rate, Ttl};
 use cachebench_model::recording::records::PhaseRecord;
 

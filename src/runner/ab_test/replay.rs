@@ -11,7 +11,6 @@ use super::gauges::{Gauges, Usage};
 use super::servers::AbServers;
 use super::timed::{AbRun, resized};
 use crate::RunError;
-use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::schedule::nanoseconds;
 use cachebench_loadgen::{InterleavedLoad, SliceResult, ThreadUsage, TraceReplay};
 use cachebench_targets::Info;

@@ -1,6 +1,5 @@
 //! The servers of one launch of an A/B test. The ordinary runner starts them, and sends them the phases before the measured one.
 
-use cachebench_targets::{FlushExt as _, RunningTargetExt as _};
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::thread;

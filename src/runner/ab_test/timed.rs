@@ -4,7 +4,6 @@
 //! measured: short periods in which all servers get the same requests. With equal times instead, a faster server would
 //! hold more keys, and so have more hits, more memory and more evictions.
 
-use cachebench_targets::GuardExt as _;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, Instant};
@@ -17,7 +16,6 @@ use super::{AbProgress, AbTest, Test};
 use crate::repetition::initial_keys;
 use crate::repetition::jobs::{jobs, replaying};
 use crate::{RunError, StopFlag, free_memory};
-use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::counters::MeasuredKind;
 use cachebench_loadgen::{InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay};
 use cachebench_model::host;
@@ -34,9 +32,6 @@ use cachebench_verdicts::gate::ab::{
 };
 use cachebench_verdicts::gate::ab_decision::{Decision, Figures, Pair};
 use cachebench_verdicts::gate::{AbResult, Contested, Replayed, failures};
-use cachebench_verdicts::{
-    AbResultExt as _, JudgementExt as _, RulesExt as _, SampleExt as _, SamplesExt as _,
-};
 
 /// Largest factor by which a time slice may have more or fewer requests than the one before.
 const CHANGE_MAX: f64 = 4.0;

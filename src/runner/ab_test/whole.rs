@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use crate::{RunError, StopFlag};
-use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::plan::{Capacity, Load, PhaseEnd, Plan, Rate, Ttl};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_verdicts::gate::ab::Rules;

@@ -162,7 +162,6 @@ fn blocks(count: u64) -> impl Iterator<Item = (usize, std::ops::Range<usize>)> {
 
 #[cfg(test)]
 mod tests {
-    use cachebench_targets::MeetingServerExt as _;
     use std::collections::{BTreeMap, BTreeSet};
     use std::net::TcpListener;
 

@@ -3,7 +3,6 @@
 //! Part 1 opens a session, in which every part writes who it is. When all are there, part 1 compares them and decides for
 //! all whether the run can begin. Parts may start in any order, also before the meeting server.
 
-use cachebench_targets::MeetingServerExt as _;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::thread;

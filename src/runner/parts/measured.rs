@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 
 use cachebench_loadgen::Access;
-use cachebench_loadgen::AccessExt as _;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_targets::{Control, external};
 

@@ -15,7 +15,6 @@ mod join;
 mod measured;
 mod meeting_server;
 mod place;
-pub mod released;
 mod server_clock;
 
 pub use join::join;

@@ -1,11 +1,9 @@
 //! What is looked up after the last phase: surviving keys and lost writes.
 
-use cachebench_targets::ProbeKeysExt as _;
 use std::time::Duration;
 
 use crate::evictions;
 use crate::{Event, Run, RunEnd, warnings};
-use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::StoredValue;
 use cachebench_loadgen::applied_writes::AppliedWrites;
 use cachebench_loadgen::durability::applied_writes;
@@ -20,7 +18,6 @@ use cachebench_traffic::survival::score_with_expiry;
 
 use super::RepetitionState;
 use super::following::Followed;
-use cachebench_model::OperationExt as _;
 use cachebench_model::recording::records::SurvivalRecord;
 use cachebench_model::recording::warning::Warning;
 

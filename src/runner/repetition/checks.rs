@@ -5,7 +5,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::RunError;
 use crate::{Run, RunEnd, evictions, warnings};
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{Capacity, Directive, Phase};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_targets::Info;

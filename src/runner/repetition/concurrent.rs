@@ -11,7 +11,6 @@ use std::time::Instant;
 use super::End;
 use crate::{Event, Observer, Run, RunEnd, RunError};
 use cachebench_loadgen::StopFlag;
-use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::Server;
 use cachebench_model::recording::warning::Warning;

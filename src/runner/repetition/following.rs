@@ -7,7 +7,7 @@ use cachebench_loadgen::follower::unclear_command;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::Repetition;
-use cachebench_targets::{KeyEventsExt as _, KeyPolls, ObservedSince, RunningTarget};
+use cachebench_targets::{KeyPolls, ObservedSince, RunningTarget};
 use cachebench_traces::Traces;
 use cachebench_traces::key_pattern::matching::{classifier, followed_patterns};
 use cachebench_traffic::fates::{Ending, KeyFates, PatternOf, SharedFates, Sight};

@@ -1,6 +1,5 @@
 //! What a repetition does about the allowance of a server with keys of others.
 
-use cachebench_targets::GuardExt as _;
 use std::time::Duration;
 
 use super::RepetitionState;

@@ -2,8 +2,6 @@
 //! and clears the server, reads INFO, lets events happen, and looks up the surviving keys. The others only send their
 //! requests, and hand in their results.
 
-use cachebench_targets::AttachExt as _;
-use cachebench_targets::RunningTargetExt as _;
 use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
@@ -11,7 +9,6 @@ use super::super::warnings;
 use super::super::{Event, Run, RunEnd, RunError};
 use super::{RepetitionState, record_slot_load};
 use crate::parts::{Contribution, END, LostPart, Meeting, PartsError, Step};
-use cachebench_loadgen::KeyHistoryExt as _;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::recording::merge::add_repetition;
 use cachebench_model::recording::records::PhaseRecord;

@@ -3,7 +3,6 @@
 use super::jobs::{job, replaying};
 use super::state::RepetitionState;
 use crate::threads::needs_one_core;
-use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::{KeyHistory, LoadError, Share, StopFlag, run_share};
 use cachebench_model::plan::{PhaseEnd, Plan};
 use cachebench_traces::Traces;

@@ -2,12 +2,10 @@
 
 use cachebench_loadgen::{Job, Limits, LoadError, TraceReplay};
 use cachebench_model::plan::{Client, Load, Phase, Plan, Threads};
-use cachebench_targets::RunningTargetExt as _;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_workload::nominal_rate;
 
 use super::state::RepetitionState;
-use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_traces::Traces;
 
 /// Returns the parameters of the load generator for the phases that start together with the phase `index`.

@@ -1,13 +1,11 @@
 //! Runs the phases of a repetition, and records their results.
 
-use cachebench_targets::{LocalSocketExt as _, RunningTargetExt as _};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use super::in_parts::{OtherParts, start_of};
 use crate::live_checks::LiveChecks;
 use cachebench_loadgen::Job;
-use cachebench_loadgen::counters::MeasuredExt as _;
 use cachebench_loadgen::handshakes::LinkWatch;
 
 use crate::events::{of_cluster, with_events};
@@ -33,8 +31,6 @@ use super::RepetitionState;
 use super::jobs::{jobs, replaying};
 use super::state::node_name;
 use super::{guarded, initial_keys};
-use cachebench_loadgen::StopFlagExt as _;
-use cachebench_loadgen::TraceReplayExt as _;
 
 /// Time between two checks during a pause whether the user has stopped the run.
 const TICK: Duration = Duration::from_millis(100);

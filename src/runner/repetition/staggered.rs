@@ -4,7 +4,6 @@
 //! One thread takes all steps, so there is one load at a time. The first repetition runs alone, and shows how long a step takes. The
 //! others run in groups that fit into one `settle` and keep their distance, so that a phase is due when the load before it has ended.
 
-use cachebench_targets::InfoSamplerExt as _;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 

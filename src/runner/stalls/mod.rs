@@ -13,10 +13,9 @@ use std::collections::BTreeMap;
 use hdrhistogram::Histogram;
 
 use cachebench_loadgen::PhaseResult;
-use cachebench_loadgen::counters::MeasuredExt as _;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::stalls::{Place, Span};
-use cachebench_loadgen::timeline::{Interval, IntervalExt as _};
+use cachebench_loadgen::timeline::Interval;
 use cachebench_model::recording::records::{Latency, PhaseRecord};
 use cachebench_model::recording::stalls::{
     Cause, SLOW_FACTOR, SlowLimit, Stall, Stalls, USUAL_QUANTILE,

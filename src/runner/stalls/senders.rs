@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::stalls::Sender;
 use cachebench_targets::slowlog::SlowCommand;

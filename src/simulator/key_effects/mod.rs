@@ -17,7 +17,6 @@ use crate::generated_steps::{has_own_effect, is_executed};
 use crate::key_forms::KeyForms;
 use crate::request::Accesses;
 use crate::steps::Writes;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Effect, FollowUpCondition, Load, Operation, Plan, Ttl, chain};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::execution::{Executable, KeyState};

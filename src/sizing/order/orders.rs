@@ -300,7 +300,8 @@ mod tests {
                 "name,memory,price,network\n{},26 GB,10,{network}\n",
                 order.node_type
             );
-            let node = crate::order::price_list::read_price_list(prices)
+            let node = crate::order::price_list::PriceList::read(&prices)
+                .map(|list| list.nodes)
                 .unwrap()
                 .remove(0);
             [Offer {

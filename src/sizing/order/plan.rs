@@ -20,7 +20,6 @@ use super::questions::{Cases, PER_VISITOR, cases};
 use super::situation::{Outcome, Situation};
 use super::start::{Beginning, start};
 use super::warming::warming;
-use crate::SizingErrorExt as _;
 use crate::model::Model;
 use crate::policy::Policy;
 use crate::predict::self_test::self_test;

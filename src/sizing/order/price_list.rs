@@ -4,9 +4,9 @@ use thiserror::Error;
 
 use super::price_units;
 use cachebench_support::input::cell::{Number, NumberError};
+use cachebench_support::input::heading;
 use cachebench_support::input::number::DecimalMark;
 use cachebench_support::input::table::{Row, Table, from_markdown, is_blank};
-use cachebench_support::input::{decode, heading};
 
 /// A type of node that can be ordered.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,11 +38,6 @@ impl NodeType {
 /// A price list cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PriceListError {
-    /// The file is no text.
-    #[error(
-        "the price list is not a text file; save it as CSV, in Excel with the file type `CSV UTF-8`"
-    )]
-    Encoding,
     /// The price list has no column `name`, `memory` or `price`.
     #[error(
         "the price list has no column `{missing}`; its columns are: {found}. The first line must be `name,memory,price`, \
@@ -78,17 +73,6 @@ pub enum PriceListError {
     Empty,
 }
 
-/// Reads a price list: CSV text with the columns `name`, `memory` (such as `26 GB`) and `price` (per month), and optionally
-/// `network` (Mbit/s) and `requests` (per second). Headings and cells may have other units. Other columns are ignored.
-///
-/// # Errors
-///
-/// When the file is no text, when a required column is missing, or when a field cannot be read.
-pub fn read_price_list(file: impl AsRef<[u8]>) -> Result<Vec<NodeType>, PriceListError> {
-    let text = decode(file.as_ref()).map_err(|_| PriceListError::Encoding)?;
-    Ok(PriceList::read(&text)?.nodes)
-}
-
 #[derive(Debug, Default)]
 pub struct PriceList {
     pub nodes: Vec<NodeType>,
@@ -101,6 +85,8 @@ pub struct PriceList {
 }
 
 impl PriceList {
+    /// Reads CSV text with the columns `name`, `memory` (such as `26 GB`) and `price` (per month), and optionally `network` (Mbit/s) and
+    /// `requests` (per second). Headings and cells may have other units. Other columns are ignored.
     pub fn read(text: &str) -> Result<Self, PriceListError> {
         let markdown = from_markdown(text);
         let text = markdown.as_deref().unwrap_or(text);
@@ -452,6 +438,10 @@ impl Columns {
 mod tests {
     use super::*;
 
+    fn read_price_list(text: impl AsRef<str>) -> Result<Vec<NodeType>, PriceListError> {
+        Ok(PriceList::read(text.as_ref())?.nodes)
+    }
+
     #[test]
     fn the_usable_memory_is_a_size_or_a_share() {
         let usable = |cell: &str| {
@@ -558,8 +548,6 @@ mod tests {
                 "{text}"
             );
         }
-        let latin1 = read_price_list(b"name,memory,price\ngro\xdf,26 GB,310\n").unwrap();
-        assert_eq!(latin1[0].name, large.name);
     }
 
     #[test]

@@ -4,7 +4,6 @@
 use super::changes::typed;
 use super::plan::Wishes;
 use super::situation::{Outcome, Situation};
-use crate::KeyGrowthExt as _;
 use crate::answer::Goal;
 use crate::details::{OpenQuestion, PossibleAnswer, Verdict};
 use crate::fit::fitted::{Fitted, FittedPattern};

@@ -136,11 +136,10 @@ impl PolicyCurve {
     }
 }
 
-#[easy_ext::ext(CurveExt)]
-pub impl Curve {
+impl Curve {
     /// Returns the hit ratio at a size of memory in bytes. Sizes above the curve's last point have the hit ratio of this
     /// point, since all keys fit; sizes below the first point have none.
-    fn hit_ratio(&self, memory_bytes: f64) -> Option<Estimate> {
+    pub fn hit_ratio(&self, memory_bytes: f64) -> Option<Estimate> {
         let next = self
             .points
             .partition_point(|point| point.memory_bytes < memory_bytes);

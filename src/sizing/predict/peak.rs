@@ -4,7 +4,6 @@ use super::forecast::{Forecast, Scenario};
 use super::predictor::Predictor;
 use crate::chance::SIGMAS;
 use crate::fit::fitted::FittedPattern;
-use cachebench_model::ServerMemoryExt as _;
 
 impl FittedPattern {
     /// The variance of the memory of so many `keys` with so many `bytes`, as keys and members come and go.

@@ -9,7 +9,6 @@ use super::forecast::{Forecast, Tables};
 use super::other_policy::ExtraMisses;
 use super::reference::Reference;
 use super::simulated_rows::Simulated;
-use crate::SizingErrorExt as _;
 use crate::advice::{FullMemcached, ServerKind};
 use crate::error::SizingError;
 use crate::fit::described::Described;

@@ -5,7 +5,6 @@
 
 use serde::{Deserialize, Deserializer};
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Argument, ArgumentPart, Effect, Operation};
 
 /// An operation as any version of cachebench writes it to a recording.

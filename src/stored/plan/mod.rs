@@ -8,7 +8,6 @@ mod later;
 pub mod notes;
 pub(crate) mod parts;
 mod patch;
-mod released;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,7 +15,6 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::following::Following;
 use cachebench_model::plan::{

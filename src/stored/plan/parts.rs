@@ -309,9 +309,8 @@ impl From<&Expectation> for frozen::Expectation {
     }
 }
 
-#[easy_ext::ext(ExpectationExt)]
-pub impl frozen::Expectation {
-    fn in_plan(&self, plan: &Plan) -> Expectation {
+impl frozen::Expectation {
+    pub fn in_plan(&self, plan: &Plan) -> Expectation {
         let operands = [self.left, self.right];
         let written = operands
             .contains(&IN_TEXT)

@@ -1,7 +1,6 @@
 //! Calibrates with the phases of the workload itself. If it stores several kinds of values, such as strings and hashes, only its own
 //! requests give the mix of them that is in the full cache.
 
-use crate::RunningTargetExt as _;
 use std::time::{Duration, Instant};
 
 use super::{Calibration, PIPELINE, SPARE, Search, Trial, lasting, overhead, pipeline};

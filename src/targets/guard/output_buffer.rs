@@ -1,7 +1,6 @@
 //! How large the output buffer of a connection that only listens may grow, such as that of MONITOR. It counts against `maxmemory`.
 
 use super::grant::{ADMINISTRATION_BYTES, reading_bytes};
-use crate::InfoExt as _;
 use crate::admin_connection::{Control, Info};
 use crate::{TargetError, free_memory};
 use cachebench_model::PolicyKind;

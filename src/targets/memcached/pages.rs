@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use crate::admin_connection::{Control, Info};
 use crate::{RunningTarget, TargetError, external};
-use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::memcached::{SLABS, STATS};
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
@@ -185,10 +184,9 @@ impl RunningTarget {
     }
 }
 
-#[easy_ext::ext(PagesExt)]
-pub impl RunningTarget {
+impl RunningTarget {
     /// Call this before the keys of a repetition are deleted. The result is none for other servers than a running memcached.
-    fn idle_pages(&mut self) -> Option<IdlePages> {
+    pub fn idle_pages(&mut self) -> Option<IdlePages> {
         let Some(start) = &self.pages else {
             let servers = self.shards.servers.iter_mut();
             return servers

@@ -17,7 +17,6 @@ pub use store::Store;
 
 use crate::trace::replayed::{Commands, Coverage, Reason, Replayed};
 use crate::trace::{Exchange, Request};
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 
 /// Something that happens to a key.
@@ -170,7 +169,6 @@ pub fn for_each_executable(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::TraceExt as _;
     use crate::trace::Trace;
     use cachebench_model::plan::TraceFormat;
 
@@ -181,7 +179,7 @@ mod tests {
 1700000001.0 [0 127.0.0.1:5001] "HGET" "cart" "b"
 1700000009.0 [0 127.0.0.1:5001] "HGET" "cart" "a"
 "#;
-        let mut trace = Trace::of_format("log", log.as_bytes(), &TraceFormat::Monitor).unwrap();
+        let mut trace = Trace::new("log", log.as_bytes(), &TraceFormat::Monitor).unwrap();
         let (mut execution, mut lookups) = (Execution::new(ServerMemory::Redis82), Vec::new());
         let mut tell = |executed: &Executed<'_>| {
             for event in executed.events {

@@ -4,8 +4,6 @@ use embedded_server::embed::socketless::{KeyNote, Socketless};
 use eviction::prefetch::prefetch;
 
 use super::{Arguments, Deadlines, Event, EventKind, Executable, KeyState, Keys};
-use cachebench_model::DirectiveExt as _;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::Directive;
 use cachebench_model::server_memory::ServerMemory;
 

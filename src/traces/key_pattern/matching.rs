@@ -5,9 +5,9 @@ use std::ops::ControlFlow;
 
 use embedded_server::text::glob;
 
+use crate::Traces;
 use crate::key_uses::key_uses;
 use crate::trace::Key;
-use crate::{TraceReplayedExt as _, Traces};
 use cachebench_model::plan::Plan;
 
 /// The patterns of a trace are taken from so many of its first requests.

@@ -256,7 +256,6 @@ fn ttl_ms(log: &Log, first: u32) -> Option<u64> {
 mod tests {
     use super::super::test_log::TestLog;
     use super::*;
-    use crate::TraceExt as _;
     use crate::trace::Trace;
     use cachebench_model::plan::TraceFormat;
 
@@ -274,7 +273,7 @@ mod tests {
         }
         let bytes = Box::new(std::io::Cursor::new(lines.concat()));
         Reactions::learn(
-            Trace::of_format("log", bytes, &TraceFormat::Monitor).unwrap(),
+            Trace::new("log", bytes, &TraceFormat::Monitor).unwrap(),
             u64::MAX,
         )
     }

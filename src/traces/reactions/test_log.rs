@@ -3,7 +3,6 @@
 use std::io::Cursor;
 
 use super::Reactions;
-use crate::TraceExt as _;
 use crate::trace::Trace;
 use cachebench_model::plan::TraceFormat;
 
@@ -35,7 +34,7 @@ impl TestLog {
     }
 
     pub(crate) fn trace(&self) -> Trace {
-        Trace::of_format(
+        Trace::new(
             "log",
             Cursor::new(self.lines.concat()),
             &TraceFormat::Monitor,

@@ -364,7 +364,7 @@ impl<R: BufRead> Read for AsTrace<R> {
 
 #[cfg(test)]
 mod tests {
-    use crate::trace::{Action, Format, Outcome, Trace, TraceExt as _};
+    use crate::trace::{Action, Format, Outcome, Trace};
 
     #[test]
     fn a_log_is_sorted_and_lacks_the_servers_own_lookups() {
@@ -374,7 +374,7 @@ mod tests {
             ts=7.20 gid=2 type=item_get key=a%3A1 status=not_found clsid=0 cfd=9 size=0\n\
             ts=7.25 gid=3 type=item_store key=a%3A1 status=stored cmd=add ttl=60 clsid=1 cfd=9 size=3\n\
             skipped=12\n";
-        let mut trace = Trace::of_format("log", log.as_bytes(), &Format::Monitor).unwrap();
+        let mut trace = Trace::new("log", log.as_bytes(), &Format::Monitor).unwrap();
         for (at_ns, command, outcome) in [
             (0, "GET a:1", Outcome::Nil),
             (20_000, "SET a:1 xxx EX 60", Outcome::Value),
@@ -403,7 +403,7 @@ mod tests {
             .map(|(line, gid)| format!("ts=7.1 gid={gid} type={line}"))
             .collect();
         let log = std::io::Cursor::new(lines.join("\r\n"));
-        let mut trace = Trace::of_format("log", log, &Format::Monitor).unwrap();
+        let mut trace = Trace::new("log", log, &Format::Monitor).unwrap();
         let mut commands = Vec::new();
         while let Some(Action::Command(words)) = trace.next().unwrap().map(|request| request.action)
         {

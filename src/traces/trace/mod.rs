@@ -191,13 +191,11 @@ pub trait Accept {
     fn accept(&mut self, request: &Request<'_>) -> ControlFlow<()>;
 
     /// Returns how many requests [`accept_similar`](Self::accept_similar) can take now.
-    #[doc(hidden)]
     fn room_for_similar(&self) -> usize {
         0
     }
 
     /// Processes reads that differ from the last accepted request only in their keys and sizes. That is faster than one by one.
-    #[doc(hidden)]
     fn accept_similar(&mut self, _reads: impl ExactSizeIterator<Item = Access<'static>>)
     where
         Self: Sized,
@@ -367,17 +365,13 @@ impl Trace {
     }
 }
 
-#[easy_ext::ext(TraceExt)]
-pub impl Trace
-where
-    Self: Sized,
-{
+impl Trace {
     /// Opens a trace in `format`, which may be compressed. Error messages contain `file` as the name of the trace.
     ///
     /// # Errors
     ///
     /// When the first bytes cannot be read, or when a table lacks a column.
-    fn of_format(
+    pub fn new(
         file: &str,
         bytes: impl Read + Send + 'static,
         format: &Format,
@@ -388,13 +382,13 @@ where
     }
 
     /// Lets a table be read as a log of commands, if that `is_wanted`.
-    fn spelled_if(mut self, is_wanted: bool) -> Self {
+    pub fn spelled_if(mut self, is_wanted: bool) -> Self {
         self.spelled = is_wanted.then(Default::default);
         self
     }
 
     /// Says how the requests so far were read, beyond the name of the format.
-    fn description(&self) -> Option<String> {
+    pub fn description(&self) -> Option<String> {
         let own = match &self.records {
             Records::Columns(records) => Some(records.description()),
             Records::Recorded(records) => Some(records.description()),
@@ -408,13 +402,13 @@ where
     }
 
     /// Whether `cachebench record` has written the trace.
-    fn is_recorded(&self) -> bool {
+    pub fn is_recorded(&self) -> bool {
         matches!(self.records, Records::Recorded(_))
     }
 
     /// After the last request, returns a warning if `cachebench record` could not store all commands, or was killed, or if commands
     /// were too long to be read.
-    fn gaps(&self) -> Option<String> {
+    pub fn gaps(&self) -> Option<String> {
         match &self.records {
             Records::Recorded(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
             Records::Monitor(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
@@ -423,7 +417,7 @@ where
     }
 
     /// The header of a trace of `cachebench record`.
-    fn header(&self) -> Option<&recorded::Header> {
+    pub fn header(&self) -> Option<&recorded::Header> {
         match &self.records {
             Records::Recorded(records) => Some(records.header()),
             _ => None,
@@ -431,7 +425,7 @@ where
     }
 
     /// Returns the headings of the columns that are not read.
-    fn unused_columns(&self) -> Vec<String> {
+    pub fn unused_columns(&self) -> Vec<String> {
         match &self.records {
             Records::Columns(records) => records.unused_columns(),
             _ => Vec::new(),
@@ -439,7 +433,7 @@ where
     }
 
     /// Returns the number of lines so far that were neither empty nor requests.
-    fn skipped_lines(&self) -> u64 {
+    pub fn skipped_lines(&self) -> u64 {
         self.dropped_lines.unwrap_or(0)
             + match &self.records {
                 Records::Columns(records) => records.skipped_lines(),
@@ -449,7 +443,7 @@ where
     }
 
     /// Like [`next`](Self::next), with what a log of commands knows about the request.
-    fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {
+    pub fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {
         self.read += 1;
         let located = |fault| located(&self.file, self.read, fault);
         let row = match &mut self.records {

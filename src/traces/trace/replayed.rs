@@ -18,7 +18,6 @@ pub use ttl::{recorded_ttl_ms, shorten_ttls};
 
 use super::exchange::Exchange;
 use super::{Action, Outcome, Reply, Request, Trace, TraceError};
-use crate::TraceExt as _;
 use blocking::WaitingPops;
 pub(crate) use blocking::can_block;
 use cachebench_model::command_table::{Command, Flag, Lookup, Miss, NoField};
@@ -343,11 +342,10 @@ impl Commands {
     }
 }
 
-#[easy_ext::ext(TraceReplayedExt)]
-pub impl Trace {
+impl Trace {
     /// Passes each request that a replay sends to `tell`, until that returns [`ControlFlow::Break`]. Returns what was done with the
     /// records up to there.
-    fn for_each_replayed(
+    pub fn for_each_replayed(
         &mut self,
         mut tell: impl FnMut(&Request<'_>) -> ControlFlow<()>,
     ) -> Result<Coverage, TraceError> {

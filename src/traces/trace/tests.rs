@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::*;
 
 fn all(bytes: &[u8], format: &Format) -> Result<Vec<String>, TraceError> {
-    let mut trace = Trace::of_format("t", std::io::Cursor::new(bytes.to_vec()), format)?;
+    let mut trace = Trace::new("t", std::io::Cursor::new(bytes.to_vec()), format)?;
     let mut seen = Vec::new();
     while let Some(request) = trace.next()? {
         seen.push(told(request));
@@ -450,7 +450,7 @@ fn cachelib_folds_requests_that_repeat() {
     let headless = &text[text.iter().position(|byte| *byte == b'\n').unwrap() + 1..];
     assert_eq!(all(headless, &Format::Kvcache).unwrap(), expected);
     let csv = Format::Csv(table("key", "", "size", "op"));
-    let trace = Trace::of_format("t", std::io::Cursor::new(text.to_vec()), &csv).unwrap();
+    let trace = Trace::new("t", std::io::Cursor::new(text.to_vec()), &csv).unwrap();
     let remark = trace.remark().expect("one row is not one request");
     assert!(remark.contains("count: op_count"), "{remark}");
 }
@@ -645,7 +645,7 @@ fn joined_logs_are_merged_by_time() {
 fn endless_rows_and_endless_empty_lines_are_refused() {
     let error = |begin: &'static str, byte: u8, format: &Format| {
         let endless = begin.as_bytes().chain(std::io::repeat(byte));
-        let mut trace = Trace::of_format("t", endless, format).unwrap();
+        let mut trace = Trace::new("t", endless, format).unwrap();
         let mut errors = std::iter::repeat_with(|| trace.next().err());
         errors.find_map(|error| error).unwrap().to_string()
     };

@@ -12,7 +12,6 @@ pub mod table;
 
 use std::collections::BTreeSet;
 
-use crate::TraceExt as _;
 use crate::execution::{DATABASES, EventKind, Executed, Execution};
 use crate::key_pattern::of_traces::{KeyNames, Patterns};
 use crate::reactions::Reactions;
@@ -460,7 +459,7 @@ mod tests {
     #[test]
     fn a_log_gives_the_commands_hits_and_ttls_of_its_pattern() {
         let open = || {
-            Trace::of_format("log", LOG.as_bytes(), &TraceFormat::Monitor)
+            Trace::new("log", LOG.as_bytes(), &TraceFormat::Monitor)
                 .map_err(|error| error.to_string())
         };
         let usage = read(

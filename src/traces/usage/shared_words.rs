@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::TraceExt as _;
 use crate::trace::Trace;
 use crate::trace::recorded::Header;
 use crate::trace::recorded::names::{for_each_part, word_length};

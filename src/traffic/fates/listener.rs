@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use super::{KeyFates, SharedFates, When};
-use crate::{KeyNames, KeyNamesExt as _};
+use crate::KeyNames;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::Effect;
 

@@ -10,9 +10,6 @@ use crate::number_text::{append_decimal, decimal_digits, write_over_zeros};
 use crate::phase::own_data::OwnData;
 use crate::rng::below;
 use crate::{KeyNames, NumberedText, Stream, TtlDistribution, ValueGenerator};
-use cachebench_model::ArgumentPartExt as _;
-use cachebench_model::OperationExt as _;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::{
     Argument, ArgumentPart, FanOut, KeySpace, NewEachWrite, Operation, PhaseOptions, Ttl,
     text_bytes,
@@ -367,11 +364,10 @@ impl Encoder {
     }
 }
 
-#[easy_ext::ext(EncoderExt)]
-pub impl Encoder {
+impl Encoder {
     /// Appends `requests`, each of which is an operation with its keys.
     #[inline(never)]
-    fn append_each<'a>(
+    pub fn append_each<'a>(
         &self,
         requests: impl Iterator<Item = (u16, RequestKeys<'a>)>,
         stream: &mut Stream,
@@ -383,12 +379,12 @@ pub impl Encoder {
     }
 
     /// Whether the name of every key is the same text with the key's number.
-    fn has_one_name_format(&self) -> bool {
+    pub fn has_one_name_format(&self) -> bool {
         self.data.names.is_none() && self.keys.only().is_some()
     }
 
     /// Appends the argument with these `parts` of a request for `key`, without its length.
-    fn append_argument(
+    pub fn append_argument(
         &self,
         parts: &[ArgumentPart],
         key: u64,
@@ -406,7 +402,7 @@ pub impl Encoder {
     }
 
     /// Lets the requests of these `operations` have cursors, and the names and values in `data`.
-    fn use_options(
+    pub fn use_options(
         &mut self,
         operations: &[Operation],
         options: &PhaseOptions,
@@ -443,7 +439,7 @@ pub impl Encoder {
 
     /// Returns the size of the value that is written to `key`, unless the sizes change with each write.
     #[inline]
-    fn value_bytes(&self, key: u64) -> u64 {
+    pub fn value_bytes(&self, key: u64) -> u64 {
         match self.data.file_of(key) {
             Some((values, number)) => values.get(number).len() as u64,
             None => self

@@ -6,7 +6,6 @@ pub mod insert_sequence;
 pub mod own_data;
 pub mod phase_traffic;
 pub mod regenerated_commands;
-pub mod released;
 pub mod reply_rules;
 pub mod requested_keys;
 pub mod scripts;

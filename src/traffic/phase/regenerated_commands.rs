@@ -4,7 +4,6 @@ use super::encode::RequestKeys;
 use super::phase_traffic::{PhaseTraffic, Source};
 use super::reply_rules::Rule;
 use crate::Stream;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::Operation;
 
 /// The commands of a phase.

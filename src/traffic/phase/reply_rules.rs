@@ -1,7 +1,5 @@
 //! Defines how to interpret the replies to an operation, and which request follows a reply.
 
-use cachebench_model::OperationExt as _;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::command_table::Lookup;
 use cachebench_model::plan::{CountingKey, Effect, FollowUpCondition, KeyChoice, Operation};
 

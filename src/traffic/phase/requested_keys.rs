@@ -45,10 +45,9 @@ impl RegeneratedRequests {
     }
 }
 
-#[easy_ext::ext(RegeneratedRequestsExt)]
-pub impl RegeneratedRequests {
+impl RegeneratedRequests {
     /// Prepares to generate the keys that the phase requested, in which worker `w` sent `taken[w]` requests.
-    fn of(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
+    pub fn of(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
         let sources = (0..).zip(taken).filter(|(_, taken)| **taken > 0);
         Self {
             rules: traffic.rules(),
@@ -63,7 +62,7 @@ pub impl RegeneratedRequests {
     }
 
     /// Adds to `counts` how often each key is requested. Without their order and their uses, that is faster than the iterator.
-    fn count_into(&mut self, counts: &mut [u64]) {
+    pub fn count_into(&mut self, counts: &mut [u64]) {
         let mut count = |key: u64| {
             if let Some(count) = counts.get_mut(key as usize) {
                 *count += 1;
@@ -95,7 +94,7 @@ pub impl RegeneratedRequests {
     }
 
     /// Whether the next key is the first one of its request.
-    fn begins_request(&self) -> bool {
+    pub fn begins_request(&self) -> bool {
         self.further == 0
     }
 }

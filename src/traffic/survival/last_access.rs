@@ -115,10 +115,9 @@ impl AccessTimes {
     }
 }
 
-#[easy_ext::ext(AccessTimesExt)]
-pub impl AccessTimes {
+impl AccessTimes {
     /// Appends the accesses to the keys in `range` to `out`, for another process.
-    fn encode(&self, range: Range<usize>, out: &mut Vec<u8>) {
+    pub fn encode(&self, range: Range<usize>, out: &mut Vec<u8>) {
         for key in self.keys.get(range).unwrap_or_default() {
             let flags = [key.written, key.deleted, key.refused];
             let flags = flags
@@ -133,7 +132,7 @@ pub impl AccessTimes {
 
     /// Adds the accesses to the keys from `first` on that another process has encoded. Returns the number of bytes that
     /// belong to these keys, of which there are `count`.
-    fn merge_encoded(&mut self, first: usize, count: usize, bytes: &[u8]) -> usize {
+    pub fn merge_encoded(&mut self, first: usize, count: usize, bytes: &[u8]) -> usize {
         let (keys, _) = bytes.as_chunks::<KEY_BYTES>();
         let keys = keys.iter().take(count).filter_map(|key| {
             let (last, rest) = key.split_first_chunk()?;

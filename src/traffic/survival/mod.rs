@@ -7,7 +7,6 @@
 
 mod buckets;
 pub mod last_access;
-mod released;
 
 use std::cmp::Reverse;
 

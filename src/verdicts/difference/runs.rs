@@ -10,7 +10,6 @@ use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::{Recording, Repetition, SeedVariation, VariantRecord};
 use cachebench_model::recording::starved::suffers;
 use cachebench_model::stats::Summary;
-use cachebench_workload::AmountExt as _;
 use cachebench_workload::tolerance::Amount;
 
 /// Two seeds give the same difference too often by chance.

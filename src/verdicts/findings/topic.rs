@@ -1,7 +1,6 @@
 //! What an answer is about if the workload names no metrics, and the metrics of that topic.
 
 use super::{Basis, objectives, outage, phases, ranking};
-use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{self, FigureKind, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Directive, Load, Phase, Unit};

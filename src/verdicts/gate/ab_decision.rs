@@ -148,17 +148,15 @@ pub struct Decision {
     pub unfit: Vec<Metric>,
 }
 
-/// Returns the number of measured pairs after which the A/B test tries its next decision, given that it already has
-/// `pairs`. Returns `None` if there are no further decisions.
-#[must_use]
-pub fn next_checkpoint(pairs: usize) -> Option<usize> {
-    LOOKS.into_iter().find(|look| *look > pairs)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gate::released::decide;
+    use crate::gate::ab::{AbMetric, Judgement, Rules, Samples, judge};
+
+    fn decide(pairs: &[Pair]) -> Judgement {
+        let pairs: Vec<Samples> = pairs.iter().map(Samples::from).collect();
+        judge(&pairs, &Rules::default())
+    }
 
     /// Generates measurements of an A/B test in which the candidate takes `cost` times as long as the baseline, with
     /// approximately normal noise of the given standard deviation.
@@ -193,7 +191,7 @@ mod tests {
             .collect()
     }
 
-    fn verdict(decision: &Decision, metric: Metric) -> Verdict {
+    fn verdict(decision: &Judgement, metric: AbMetric) -> Verdict {
         decision
             .candidate
             .iter()
@@ -206,7 +204,7 @@ mod tests {
     fn changes_are_classified_as_worse_better_or_equal() {
         let slower = decide(&pairs(30, 1.3, 0.02, 1));
         assert_eq!(
-            (slower.overall(), verdict(&slower, Metric::Throughput)),
+            (slower.overall(), verdict(&slower, AbMetric::Throughput)),
             (Verdict::Worse, Verdict::Worse)
         );
         let throughput = &slower.candidate[0];
@@ -218,11 +216,10 @@ mod tests {
         assert_eq!(faster.overall(), Verdict::Better);
         let same = decide(&pairs(30, 1.0, 0.01, 3));
         assert_eq!(same.overall(), Verdict::Same, "{same:?}");
-        assert!(
-            same.candidate
-                .iter()
-                .all(|one| one.low <= one.change && one.change <= one.high)
-        );
+        assert!(same.candidate.iter().all(|one| {
+            one.interval
+                .is_some_and(|[low, high]| (low..=high).contains(&one.change))
+        }));
     }
 
     #[test]
@@ -246,7 +243,7 @@ mod tests {
         assert!(
             calm.again
                 .iter()
-                .all(|one| one.smallest_shown < 2.1 * one.floor)
+                .all(|one| one.smallest_shown < 2.1 * one.floor())
         );
         let noisy = decide(&pairs(30, 1.0, 0.15, 4));
         assert!(noisy.unfit.is_empty());
@@ -262,9 +259,9 @@ mod tests {
             pair.again.as_mut().unwrap().throughput *= 0.8;
         }
         let decision = decide(&pairs);
-        assert_eq!(decision.unfit, [Metric::Throughput]);
+        assert_eq!(decision.unfit, [AbMetric::Throughput]);
         assert_eq!(decision.of(&decision.candidate[0]), Verdict::CannotTell);
-        assert_eq!(verdict(&decision, Metric::Throughput), Verdict::Worse);
+        assert_eq!(verdict(&decision, AbMetric::Throughput), Verdict::Worse);
     }
 
     #[test]
@@ -278,15 +275,6 @@ mod tests {
         let decision = decide(&pairs);
         assert_eq!((decision.candidate.len(), decision.again.len()), (4, 5));
         assert_eq!(decide(&[]).overall(), Verdict::CannotTell);
-    }
-
-    #[test]
-    fn decisions_are_tried_after_30_60_and_120_pairs() {
-        assert_eq!(
-            [0, 29, 30, 60, 119].map(next_checkpoint),
-            [Some(30), Some(30), Some(60), Some(120), Some(120)]
-        );
-        assert_eq!(next_checkpoint(120), None);
     }
 
     /// Simulates complete A/B tests with the noise that was measured in time slices of 5 ms. There must be few false

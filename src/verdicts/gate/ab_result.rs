@@ -5,12 +5,10 @@ use serde::{Deserialize, Serialize};
 
 use super::ab::{Judgement, Rules, Samples};
 use super::ab_decision::{Decision, Pair};
-use cachebench_model::ReadsExt as _;
 use cachebench_model::recording::records::{Machine, Outcome, Reads, Server};
 
 /// The result of an A/B test with all metrics. It is serialized without what [`Contested`] contains.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-#[non_exhaustive]
 pub struct AbResult {
     /// The servers, and the measurements and verdicts of the first six metrics.
     #[serde(skip)]
@@ -34,9 +32,8 @@ pub struct AbResult {
     pub(crate) held_back: Vec<String>,
 }
 
-#[easy_ext::ext(AbResultExt)]
-pub impl AbResult {
-    fn with_warnings(self, evictions: Vec<String>, held_back: Vec<String>) -> Self {
+impl AbResult {
+    pub fn with_warnings(self, evictions: Vec<String>, held_back: Vec<String>) -> Self {
         Self {
             evictions,
             held_back,
@@ -44,11 +41,11 @@ pub impl AbResult {
         }
     }
 
-    fn evictions(&self) -> &[String] {
+    pub fn evictions(&self) -> &[String] {
         &self.evictions
     }
 
-    fn held_back(&self) -> &[String] {
+    pub fn held_back(&self) -> &[String] {
         &self.held_back
     }
 }

@@ -7,7 +7,6 @@ use super::comparable::matching_variants;
 use super::exact::SIMULATED;
 use super::figures::Figure;
 use super::{changes, same_templates};
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::elements;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{

@@ -5,7 +5,6 @@ use super::comparable::{
     Aspect, Difference, difference, matching_variants, of_each_plan, of_each_variant,
     plan_differences,
 };
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;

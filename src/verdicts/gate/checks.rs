@@ -11,8 +11,7 @@ use super::unanswered::{self, UnansweredGate};
 use super::unverified::{self, Gap};
 use super::{Contested, coverage, expectations};
 use crate::difference::Omission;
-use crate::verdict::{GateVerdict, Passage, PassageExt as _};
-use crate::{AbResultExt as _, JudgementExt as _};
+use crate::verdict::{GateVerdict, Passage};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning;
 use cachebench_workload::tolerance::Allowance;
@@ -23,8 +22,6 @@ pub struct Results<'a> {
     /// The checked run, and the stored baseline.
     pub recording: Option<&'a Recording>,
     pub baseline: Option<&'a Recording>,
-    /// Whether the baseline is from one of the first two releases, which did not write down their behaviour.
-    pub is_baseline_early: bool,
     /// The comparison with the stored baseline, or that of the whole runs of an A/B test.
     pub figures: &'a [FigureGate],
     pub allowances: &'a [Allowance],
@@ -111,8 +108,7 @@ impl Check<'_> {
                 (gate.failure, &gate.phase) == (other.failure, &other.phase)
             }
             (Subject::FailuresWhileTimed(gate), Subject::Failures(other)) => {
-                gate.variant == other.variant
-                    && other.public == Some((gate.failure, gate.phase.clone()))
+                gate.counts_like(other)
             }
             _ => false,
         };
@@ -153,7 +149,7 @@ impl<'a> Results<'a> {
 
     /// All checks, in the order in which they are shown.
     pub fn checks(&self) -> Vec<Check<'a>> {
-        let (_, unexpected) = self.failures();
+        let unexpected = self.failures();
         let mut checks = self.of_figures(&unexpected);
         if let Some(run) = self.recording {
             checks.extend(of_run(run, unexpected));
@@ -220,11 +216,8 @@ impl<'a> Results<'a> {
             .collect()
     }
 
-    /// The failures that pass, and those that fail the gate.
-    ///
-    /// Early releases accepted as many failures as the baseline had. Their baselines are committed, and gates that pass with them today
-    /// must not fail without a change, so they keep that rule. A tolerance for a kind of failure is a limit for it.
-    pub fn failures(&self) -> (Vec<Unexpected>, Vec<Unexpected>) {
+    /// The failures that fail the gate. A tolerance for a kind of failure is a limit for it.
+    fn failures(&self) -> Vec<Unexpected> {
         let is_tolerated = |one: &Unexpected| {
             let mut kin = self
                 .figures
@@ -237,9 +230,7 @@ impl<'a> Results<'a> {
             .recording
             .into_iter()
             .flat_map(|run| failures::unexpected(run, self.baseline));
-        found
-            .filter(|one| !is_tolerated(one))
-            .partition(|one| self.is_baseline_early && one.is_as_in_baseline())
+        found.filter(|one| !is_tolerated(one)).collect()
     }
 
     /// What went wrong while the speed of `test` was measured.

@@ -10,19 +10,17 @@ use serde::Serialize;
 
 use super::comparable::matching_variants;
 use super::coverage::Coverage;
-use super::figures::{self, Figure};
+use super::figures::Figure;
 use super::{behaviour, changes, settings};
 use crate::difference::runs::{Compared, Measured, Side};
 use crate::difference::{Difference, Doubt, Margin, ROUNDING};
-use crate::verdict::{Passage, PassageExt as _};
+use crate::verdict::Passage;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Action, ClockKind, Load, Plan, Target};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::recording::search::Found;
-use cachebench_workload::AmountExt as _;
-use cachebench_workload::objectives::Tolerance;
 use cachebench_workload::tolerance::{Allowance, Amount};
 
 /// The comparison of one metric in one variant between baseline and candidate.
@@ -63,19 +61,8 @@ pub struct FigureGate {
     pub is_never: bool,
 }
 
-/// Compares the metrics of all variants that both recordings have. Metrics that are not deterministic are compared only
-/// if the user gave a tolerance for them.
-#[must_use]
-pub fn decide(
-    baseline: &Recording,
-    candidate: &Recording,
-    tolerances: &[Tolerance],
-) -> Vec<ExactGate> {
-    let allowances: Vec<Allowance> = tolerances.iter().map(Allowance::from).collect();
-    released(&compare(baseline, candidate, &allowances))
-}
-
-/// Like [`decide`], with tolerances for any figure. The gates are in the order of the variants and their figures.
+/// Compares the metrics of all variants that both recordings have. Metrics that are not deterministic are compared only if the user gave a
+/// tolerance for them. The gates are in the order of the variants and their figures.
 pub fn compare(
     baseline: &Recording,
     candidate: &Recording,
@@ -134,32 +121,6 @@ pub fn released(gates: &[FigureGate]) -> Vec<ExactGate> {
         .chain(others)
         .map(|one| one.gate.clone())
         .collect()
-}
-
-/// Finds the figures of `gates` that a program has passed back.
-pub fn of_released(baseline: &Recording, gates: &[ExactGate]) -> Vec<FigureGate> {
-    let figures = figures::of(&baseline.plan);
-    let mut found = Vec::new();
-    for (variant, record) in baseline.variants.iter().enumerate() {
-        for figure in &figures {
-            let mut own = gates.iter();
-            let own = own.find(|gate| gate.variant == record.label && gate.figure == figure.name);
-            found.extend(own.map(|gate| FigureGate {
-                gate: gate.clone(),
-                figure: figure.clone(),
-                variant,
-                difference: match (gate.held, gate.difference > 0.0) {
-                    (false, _) => Difference::Worse,
-                    (true, true) => Difference::Within(Margin::Tolerance),
-                    (true, false) => Difference::Same,
-                },
-                allowed: Amount::Absolute(gate.tolerance),
-                interval: None,
-                is_never: false,
-            }));
-        }
-    }
-    found
 }
 
 /// Returns why the metrics of two recordings can differ by chance, or `None` if they cannot.
@@ -408,7 +369,6 @@ mod tests {
     use super::*;
     use cachebench_model::recording::fixture::{self, zipf_read};
     use cachebench_model::recording::packed_columns::{pack_bits, unpack_bits};
-    use cachebench_workload::objectives::ToleranceKind;
 
     const PHASES: &str = "keys: { count: 9 }\nphases: [save: {}, read: {}, flood: {}]\n";
 
@@ -417,6 +377,21 @@ mod tests {
         let mut recording = fixture::lru_flood();
         (recording.variants.iter_mut()).for_each(|one| one.repetitions.truncate(1));
         recording
+    }
+
+    fn decide(
+        baseline: &Recording,
+        candidate: &Recording,
+        tolerances: &[Allowance],
+    ) -> Vec<ExactGate> {
+        released(&compare(baseline, candidate, tolerances))
+    }
+
+    fn tolerance(name: &str, most: f64) -> Allowance {
+        Allowance {
+            name: name.to_owned(),
+            amount: Amount::Absolute(most),
+        }
     }
 
     fn failed(gates: &[ExactGate]) -> Vec<(&str, &str)> {
@@ -448,10 +423,7 @@ mod tests {
             ("allkeys-lru", "survival.read"),
         ];
         assert_eq!(failed(&decide(&baseline, &candidate, &[])), expected);
-        let tolerance = Tolerance {
-            of: ToleranceKind::Survivors,
-            most: 1.0,
-        };
+        let tolerance = tolerance("survivors", 1.0);
         assert!(failed(&decide(&baseline, &candidate, &[tolerance])).is_empty());
     }
 
@@ -553,8 +525,7 @@ mod tests {
         let (server, mut simulation) = (lru_flood(), lru_flood());
         SIMULATED.clone_into(&mut simulation.server.target);
         assert!(decide(&simulation, &server, &[]).is_empty());
-        let tolerance = |of| Tolerance { of, most: 1e9 };
-        let tolerances = [ToleranceKind::BytesPerKey, ToleranceKind::EvictedKeys].map(tolerance);
+        let tolerances = ["bytes_per_key", "evicted_keys"].map(|name| tolerance(name, 1e9));
         let gates = decide(&simulation, &server, &tolerances);
         assert!(gates.iter().all(|gate| gate.figure == "evicted keys") && gates.len() == 6);
         assert_eq!(decide(&simulation, &simulation, &[]).len(), 11 * 6);
@@ -570,10 +541,7 @@ mod tests {
             clock: ClockKind::Real,
         };
         assert!(decide(&real, &real, &[]).is_empty());
-        let tolerance = Tolerance {
-            of: ToleranceKind::EvictedKeys,
-            most: 10.0,
-        };
+        let tolerance = tolerance("evicted_keys", 10.0);
         assert_eq!(decide(&real, &real, &[tolerance]).len(), 1);
         assert!(
             nondeterminism_reason(&real)

@@ -24,8 +24,6 @@ pub enum Failure {
     Error,
     /// A value that differs from what was written to the key.
     DamagedValue,
-    /// An acknowledged message that did not reach a subscriber.
-    LostDelivery,
 }
 
 /// A number of failures, and the number of requests, values or deliveries among which they occurred.
@@ -66,18 +64,25 @@ impl Failed {
 }
 
 impl FailureGate {
+    /// Whether `other` counts the same kind of failure in the same variant and phase.
+    pub(super) fn counts_like(&self, other: &Unexpected) -> bool {
+        let measures: &[PhaseMeasure] = match self.failure {
+            Failure::Error => &[PhaseMeasure::Errors],
+            Failure::DamagedValue => &[PhaseMeasure::Corrupt, PhaseMeasure::Foreign],
+        };
+        let is_counted =
+            |measure: &PhaseMeasure| other.name == format!("{}.{}", self.phase, measure.name());
+        self.variant == other.variant && measures.iter().any(is_counted)
+    }
+
     /// Whether the candidate is no worse than the baseline. If the baseline has failures, the candidate may have the same share of
     /// them, and a little more by chance. Otherwise the candidate must have none.
     #[must_use]
     pub fn held(&self) -> bool {
-        is_no_worse(self.baseline, self.candidate)
-    }
-}
-
-fn is_no_worse(baseline: Option<Failed>, candidate: Failed) -> bool {
-    match baseline.filter(|baseline| baseline.failed > 0) {
-        None => candidate.failed == 0,
-        Some(baseline) => candidate.share() <= baseline.share() + CHANCE,
+        match self.baseline.filter(|baseline| baseline.failed > 0) {
+            None => self.candidate.failed == 0,
+            Some(baseline) => self.candidate.share() <= baseline.share() + CHANCE,
+        }
     }
 }
 
@@ -97,26 +102,6 @@ pub struct Unexpected {
     /// The largest number in one repetition.
     pub most: u64,
     pub baseline: Option<Failed>,
-    /// The same in the public enum, with the name of the phase.
-    pub(super) public: Option<(Failure, String)>,
-}
-
-impl Unexpected {
-    /// Whether the baseline had as many failures, and at least something has worked.
-    pub fn is_as_in_baseline(&self) -> bool {
-        self.candidate.failed < self.candidate.all && is_no_worse(self.baseline, self.candidate)
-    }
-
-    fn gate(self) -> Option<FailureGate> {
-        let (failure, phase) = self.public?;
-        Some(FailureGate {
-            variant: self.variant,
-            phase,
-            failure,
-            baseline: self.baseline,
-            candidate: self.candidate,
-        })
-    }
 }
 
 /// Returns the failures of `recording` that the user has neither limited nor expected.
@@ -126,26 +111,10 @@ pub fn unexpected(recording: &Recording, baseline: Option<&Recording>) -> Vec<Un
     found
 }
 
-/// Compares the failures of each kind in each phase with those of the baseline. A phase is skipped if the user has limited this kind
-/// of failure there, as in `mix.error_rate < 5%`.
-#[must_use]
-pub fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
-    let all = counted(candidate, Some(baseline)).into_iter();
-    all.filter_map(Unexpected::gate).collect()
-}
-
-/// Like [`decide`], without a baseline, so that any failure counts.
-#[must_use]
-pub fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
-    let all = counted(recording, None).into_iter();
-    all.filter_map(Unexpected::gate).collect()
-}
-
 /// How a kind of failure is counted in a phase.
 struct Kind {
     measure: PhaseMeasure,
     what: &'static str,
-    failure: Option<Failure>,
     /// The failed ones, and all.
     count: fn(&PhaseRecord) -> Option<(u64, u64)>,
 }
@@ -154,13 +123,11 @@ const OF_PHASES: [Kind; 5] = [
     Kind {
         measure: PhaseMeasure::Errors,
         what: "requests got an error reply",
-        failure: Some(Failure::Error),
         count: |phase| Some((phase.failed().saturating_sub(phase.unanswered()), phase.due)),
     },
     Kind {
         measure: PhaseMeasure::CacheErrors,
         what: "requests had a command to the cache that failed or timed out",
-        failure: None,
         count: |phase| {
             let failed = phase.application.as_ref()?.cache_errors;
             Some((failed.min(phase.due), phase.due))
@@ -169,19 +136,16 @@ const OF_PHASES: [Kind; 5] = [
     Kind {
         measure: PhaseMeasure::Corrupt,
         what: "values differ from what was written",
-        failure: Some(Failure::DamagedValue),
         count: |phase| phase.verified.map(|values| (values.corrupt, values.values)),
     },
     Kind {
         measure: PhaseMeasure::Foreign,
         what: "values were written under another key",
-        failure: Some(Failure::DamagedValue),
         count: |phase| phase.verified.map(|values| (values.foreign, values.values)),
     },
     Kind {
         measure: PhaseMeasure::Lost,
         what: "deliveries of acknowledged messages were lost",
-        failure: Some(Failure::LostDelivery),
         count: |phase| phase.fan_out.as_ref().map(|all| (all.lost, all.expected)),
     },
 ];
@@ -247,7 +211,6 @@ fn of_phase(
         candidate,
         most,
         baseline: baseline.map(|variant| total(variant, count).0),
-        public: kind.failure.map(|failure| (failure, phase.to_owned())),
     }
 }
 
@@ -268,7 +231,6 @@ fn lost_writes(variant: &VariantRecord, baseline: Option<&VariantRecord>) -> Une
         candidate,
         most,
         baseline: baseline.map(|variant| total(variant, count).0),
-        public: None,
     }
 }
 
@@ -369,30 +331,23 @@ mod tests {
         recording
     }
 
-    fn failed(baseline: &Recording, candidate: &Recording) -> Vec<Failure> {
-        let gates = decide(baseline, candidate).into_iter();
-        gates
-            .filter(|gate| !gate.held())
-            .map(|gate| gate.failure)
-            .collect()
+    fn failed(baseline: &Recording, candidate: &Recording) -> Vec<String> {
+        let found = unexpected(candidate, Some(baseline));
+        found.into_iter().map(|failure| failure.name).collect()
     }
 
     #[test]
     fn errors_missing_in_the_baseline_fail_the_gate() {
-        assert_eq!(failed(&recording(0, 0), &recording(1, 0)), [Failure::Error]);
-        assert_eq!(
-            failed(&recording(0, 0), &recording(0, 1)),
-            [Failure::DamagedValue]
-        );
+        assert_eq!(failed(&recording(0, 0), &recording(1, 0)), ["mix.errors"]);
+        assert_eq!(failed(&recording(0, 0), &recording(0, 1)), ["mix.corrupt"]);
         assert!(failed(&recording(1, 1), &recording(0, 0)).is_empty());
     }
 
     #[test]
-    fn as_many_errors_as_in_the_baseline_are_accepted() {
-        assert!(failed(&recording(5000, 0), &recording(5050, 0)).is_empty());
+    fn errors_fail_although_the_baseline_has_as_many() {
         assert_eq!(
-            failed(&recording(5000, 0), &recording(5200, 0)),
-            [Failure::Error]
+            failed(&recording(5000, 0), &recording(5000, 0)),
+            ["mix.errors"]
         );
     }
 
@@ -404,10 +359,9 @@ mod tests {
             phase.fan_out = Some(deliveries(6000, lost, &phase.latency));
             recording
         };
-        assert_eq!(failed(&lost(0), &lost(1)), [Failure::LostDelivery]);
-        assert!(failed(&lost(6), &lost(6)).is_empty());
-        assert!(decide_alone(&lost(0)).iter().all(FailureGate::held));
-        assert!(!decide_alone(&lost(1)).iter().all(FailureGate::held));
+        assert_eq!(failed(&lost(0), &lost(1)), ["mix.lost"]);
+        assert!(unexpected(&lost(0), None).is_empty());
+        assert_eq!(unexpected(&lost(1), None).len(), 1);
     }
 
     #[test]

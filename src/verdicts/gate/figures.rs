@@ -2,7 +2,6 @@
 //! a user can give them a tolerance.
 
 use crate::difference::runs::Metric;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{
     AnyMetric, FigureKind, Part, PhaseMeasure, RunMeasure, Topic,
 };

@@ -24,7 +24,6 @@ pub mod failures;
 pub mod figures;
 mod in_words;
 mod limits;
-pub mod released;
 pub mod same_templates;
 pub mod settings;
 pub mod side_by_side;

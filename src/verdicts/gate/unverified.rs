@@ -1,6 +1,5 @@
 //! What a run did not do as written, or could not verify. A count of 0 must not pass for a check that never ran.
 
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
 use cachebench_model::plan::{Effect, Operation, Plan};
 use cachebench_model::recording::records::{Recording, Repetition};

@@ -8,8 +8,6 @@ use crate::expression;
 use crate::from_yaml::{Entries, Spanned};
 use crate::quantity::WarmUp;
 use crate::syntax::{AnswerMetrics, Workload};
-use cachebench_model::OperationExt as _;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::{Labels, Operation, Plan};
 
 /// More metrics do not fit into a few sentences.

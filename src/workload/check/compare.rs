@@ -9,9 +9,9 @@ use crate::from_yaml::{FromText as _, Spanned};
 use crate::problem::Span;
 use crate::quantity::DirectiveValue;
 use crate::syntax::{Compare, ComparedValues as Values, Workload};
+use cachebench_model::limits;
 use cachebench_model::plan::compared::{Dimension, SEPARATOR};
 use cachebench_model::plan::{Application, Capacity, Client, Directive, Plan, Target, Variant};
-use cachebench_model::{DirectiveExt as _, limits};
 use cachebench_support::lists::applying;
 
 /// The label of the only variant of a workload that compares nothing.

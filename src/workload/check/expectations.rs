@@ -156,7 +156,7 @@ pub(crate) fn needs_survival(expectation: &Expectation) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Overrides, load};
+    use crate::{Changes, load};
 
     #[test]
     fn an_expectation_can_name_a_compared_number_of_masters() {
@@ -170,7 +170,7 @@ expect:
   - allkeys-lfu: save.errors == 0
   - \"masters 6: save.errors == 0\"
 ";
-        let plan = load("w.yaml", text, &Overrides::default())
+        let plan = load("w.yaml", text, &Changes::default())
             .unwrap_or_else(|problems| panic!("{problems}"));
         let variants: Vec<_> = plan.expect.iter().map(|one| &one.variants).collect();
         assert_eq!(variants, [&vec![0, 1], &vec![1, 3], &vec![2, 3]]);

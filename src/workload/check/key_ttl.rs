@@ -5,7 +5,6 @@ use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::syntax::{Keys, Workload};
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::{Effect, Load, Operation, Plan, Space, Ttl};
 
 /// One setting for each key space, or one for all keys. A key space with traffic has its TTL in its own commands.

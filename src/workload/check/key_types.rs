@@ -10,8 +10,6 @@ use crate::from_yaml::Spanned;
 use crate::quantity::Count;
 use crate::syntax::{self, Workload};
 use crate::{commands, traffic_commands};
-use cachebench_model::OperationExt as _;
-use cachebench_model::OperationLookupExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::elements::{FIELD, MEMBER};
 use cachebench_model::plan::{

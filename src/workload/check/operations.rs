@@ -8,7 +8,6 @@ use crate::problem::Span;
 use crate::quantity::{CommandText, Count, Name, ShareOrWeight};
 use crate::syntax::{self, Commands, Followers, OperationSettings, OperationShare, Operations};
 use crate::{command_template, commands, traffic_commands, ttl};
-use cachebench_model::OperationExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::{
     Argument, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,

@@ -4,7 +4,6 @@ use super::expectations::needs_read_back;
 use super::values::smallest;
 use crate::context::Context;
 use crate::syntax::Workload;
-use cachebench_model::OperationExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::metric::Topic;
 use cachebench_model::plan::{Capacity, GeneratedValues, Operation, Plan, Values};

@@ -14,12 +14,12 @@ use crate::syntax::{
 };
 use crate::target_url::{MASTERS, REPLICAS};
 use crate::{commands, nominal_rate, permission};
+use cachebench_model::limits;
 use cachebench_model::plan::RateSource;
 use cachebench_model::plan::{
     self, Action, ClockKind, Deployment, Directive, Operation, Phase, PhaseEnd, Plan, Servers,
     Template,
 };
-use cachebench_model::{DirectiveExt as _, limits};
 
 /// The target of a plan, with the settings that the plan stores beside it.
 pub(super) struct Driven {

@@ -1,6 +1,7 @@
 //! Tests that each variant gets the plan that its values describe.
 
-use crate::{Overrides, load, parse};
+use crate::{Changes, load, parse};
+use crate::{Edit, Setting};
 use cachebench_model::plan::{Capacity, Plan, Rate, Variant};
 use cachebench_stored::plan::frozen;
 
@@ -150,10 +151,12 @@ fn the_rules_of_a_setting_hold_for_each_of_its_values() {
 
 #[test]
 fn the_command_line_replaces_compared_values() {
-    let overrides = Overrides {
-        clients: Some(3),
-        set: vec!["phases.*.pipeline=7".to_owned()],
-        ..Overrides::default()
+    let overrides = Changes {
+        edits: vec![
+            Edit::set("--set", Setting::Path, "phases.*.pipeline=7"),
+            Edit::new("--clients", Setting::Clients, vec!["3".to_owned()]),
+        ],
+        ..Changes::default()
     };
     let text = format!("{PHASES}compare: {{ clients: [1, 2], pipeline: [1, 2] }}");
     let plan = load("w.yaml", &text, &overrides).unwrap();

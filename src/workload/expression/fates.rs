@@ -101,7 +101,6 @@ fn measure(
 #[cfg(test)]
 mod tests {
     use crate::expression::single_metric;
-    use cachebench_model::SurvivalExt as _;
     use cachebench_model::plan::metric::AnyMetric;
 
     /// Returns the full name of the metric in `text`, or the error message if it is invalid.

@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use cachebench::recording::model::Outcome;
+use cachebench_model::recording::records::Outcome;
 
 use super::servers::{self, MIB, Shared};
 use crate::common::memcached::Memcached;
@@ -61,9 +61,9 @@ fn replies_that_do_not_fit_together_are_fetched_in_turn() {
     let is_told =
         |text: &String| text.contains("`read`") && text.contains("requests were held back");
     assert!(
-        recording.warnings.iter().any(is_told),
+        recording.warning_sentences().iter().any(is_told),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 
@@ -193,7 +193,7 @@ fn a_full_cache_refuses_before_the_clients_connect() {
 }
 
 fn warnings_with(place: &Place, words: &str) -> Vec<String> {
-    let warnings = place.recording().warnings.into_iter();
+    let warnings = place.recording().warning_sentences().into_iter();
     warnings.filter(|text| text.contains(words)).collect()
 }
 
@@ -287,7 +287,7 @@ fn evictions_by_the_owner_are_told_first() {
         .find("applications' keys may be among them")
         .expect(&text);
     assert!(answer < text.find("The hit ratio").expect(&text), "{text}");
-    let evicted = cachebench::stats::format::count(server.info("evicted_keys"));
+    let evicted = cachebench_model::stats::format::count(server.info("evicted_keys"));
     assert!(
         text.contains(&format!("evicted {evicted} keys during the run")),
         "{text}"

@@ -1,6 +1,6 @@
 //! Survival on servers whose memory limit cannot be set, and figures that they hide.
 
-use cachebench::recording::model::Recording;
+use cachebench_model::recording::records::Recording;
 
 use super::emulation::{Hosted, Service};
 use super::{keys, phases, redis};
@@ -221,7 +221,7 @@ fn a_flood_that_evicted_nothing_says_so() {
     assert!(
         place
             .recording()
-            .warnings
+            .warning_sentences()
             .iter()
             .any(|one| one.contains("scale: true"))
     );

@@ -9,7 +9,7 @@ mod planning;
 mod proxies;
 mod tokens;
 
-use cachebench::recording::model::{PhaseRecord, Recording};
+use cachebench_model::recording::records::{PhaseRecord, Recording};
 
 use crate::common::{Kind, Server};
 

@@ -24,11 +24,11 @@ fn keys_on_moved_pages_count_as_evicted() {
     assert!(evicted.abs_diff(gone) <= gone / 100, "{evicted} of {gone}");
     assert!(
         !recording
-            .warnings
+            .warning_sentences()
             .iter()
             .any(|one| one.contains("are gone")),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
 }
 

@@ -5,7 +5,7 @@ mod pages;
 mod protocols;
 mod refusals;
 
-use cachebench::recording::model::{Recording, Repetition};
+use cachebench_model::recording::records::{Recording, Repetition};
 
 use crate::common::memcached::Memcached;
 use crate::common::program_or_skip;
@@ -226,9 +226,9 @@ fn replay_in(protocol: &str) {
     let is_about_hset =
         |warning: &String| warning.contains("memcached does not have them (HSET 1)");
     assert!(
-        recording.warnings.iter().any(is_about_hset),
+        recording.warning_sentences().iter().any(is_about_hset),
         "{:?}",
-        recording.warnings
+        recording.warning_sentences()
     );
     assert_eq!(
         (

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::net::TcpStream;
 
-use cachebench::recording::model::Recording;
+use cachebench_model::recording::records::Recording;
 
 use super::run;
 use crate::common::memcached::Memcached;
@@ -21,7 +21,7 @@ fn hits(recording: &Recording) -> Vec<u64> {
 
 #[track_caller]
 fn assert_warns(recording: &Recording, words: &str) {
-    let warnings = &recording.warnings;
+    let warnings = &recording.warning_sentences();
     assert!(
         warnings.iter().any(|one| one.contains(words)),
         "{warnings:?}"
@@ -98,8 +98,8 @@ fn pages_that_a_repetition_has_filled_and_emptied_were_not_withheld_from_it() {
     let recording = run(workload, &format!("--target {}", server.url()));
     assert!(server.stat("evictions") > 0);
     let about_pages = recording
-        .warnings
-        .iter()
+        .warning_sentences()
+        .into_iter()
         .filter(|one| one.contains("size classes"));
     assert_eq!(about_pages.collect::<Vec<_>>(), [""; 0]);
 }

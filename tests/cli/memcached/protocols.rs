@@ -1,9 +1,9 @@
 //! Sends the same commands to Redis and, in each of its protocols, to memcached, and compares the replies.
 
-use cachebench::loadgen::resp::value::Value;
-use cachebench::targets::{Control, external};
-use cachebench::workload::plan::Target;
-use cachebench::workload::{Overrides, load};
+use cachebench_loadgen::resp::value::Value;
+use cachebench_model::plan::Target;
+use cachebench_targets::{Control, external};
+use cachebench_workload::{Changes, load};
 
 use super::PROTOCOLS;
 use crate::common::memcached::Memcached;
@@ -11,7 +11,7 @@ use crate::common::{Kind, Server};
 
 fn connect(url: &str) -> Control {
     let yaml = format!("target: '{url}'\nkeys: {{ count: 1 }}\nphases: [ read: {{ keys: all }} ]");
-    match load("w.yaml", &yaml, &Overrides::default()).unwrap().target {
+    match load("w.yaml", &yaml, &Changes::default()).unwrap().target {
         Target::Endpoint(endpoint) => external::connect(&endpoint).unwrap().1,
         other => panic!("{other:?}"),
     }

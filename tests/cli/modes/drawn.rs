@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Stdio;
 
-use cachebench::recording::model::PhaseRecord;
+use cachebench_model::recording::records::PhaseRecord;
 use proptest::sample::subsequence;
 use proptest::test_runner::{Config, RngSeed, TestCaseError, TestRunner};
 

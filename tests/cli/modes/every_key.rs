@@ -88,7 +88,7 @@ fn every_workload_key_is_drawn_in_a_valid_workload() {
     let mut known = BTreeSet::new();
     let mut drawn = BTreeSet::new();
     add_keys(
-        &cachebench::workload::schema::workload(),
+        &cachebench_workload::schema::workload(),
         |schema| &schema["properties"],
         &mut known,
     );

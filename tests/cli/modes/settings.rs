@@ -156,7 +156,7 @@ fn a_simulation_has_the_memory_of_all_masters() {
         ));
         place.must_end(0, "simulate workload.yaml --out out");
         let recording = place.recording();
-        assert!(recording.warnings[0].starts_with("`repeat`"));
+        assert!(recording.warning_sentences()[0].starts_with("`repeat`"));
         recording.variants[0].reads().hits
     };
     assert_eq!(hits(3), 300);

@@ -11,8 +11,9 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use cachebench::runner::{NoObserver, StopFlag, run};
-use cachebench::workload;
+use cachebench_loadgen::StopFlag;
+use cachebench_runner::{NoObserver, run};
+use cachebench_workload as workload;
 use embedded_server::cluster::slot;
 use embedded_server::embed::cluster::{ClusterOptions, EmbeddedCluster};
 use serde::Deserialize;
@@ -121,7 +122,13 @@ phases: [ mix: {{ keys: {key}..{end}, operations: 'INCR {{key}}', {load} }} ]
 "
     );
     let plan = workload::parse(&yaml).unwrap_or_else(|error| panic!("{error}"));
-    let recording = run(&plan, Vec::new(), &mut NoObserver, stop);
+    let recording = run(
+        &plan,
+        &Default::default(),
+        Vec::new(),
+        &mut NoObserver,
+        stop,
+    );
     let recording = recording.expect("a recording");
     let phase = &recording.variants[0].repetitions[0].phases[0];
     let calls = phase.service_time.as_ref().unwrap_or(&phase.latency);

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs, thread};
 
-use cachebench::recording::read;
+use cachebench_stored::read;
 use embedded_server::memory_model::Model;
 use eviction::Rng;
 

@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
-use cachebench::recording::model::Recording;
-use cachebench::recording::read;
+use cachebench_model::recording::records::Recording;
+use cachebench_stored::read;
 
 use crate::common::{Kind, program_or_skip};
 
-/// Overrides of the workload. They limit the comparison to policies whose results differ. Each run on a real server
+/// Changes of the workload. They limit the comparison to policies whose results differ. Each run on a real server
 /// includes four seconds of pauses. If a wall-clock minute ends in this time, allkeys-lfu decrements the counters of
 /// older keys; `lfu-decay-time: 0` prevents this. Real servers finish a phase within one tick of their LRU clock, and
 /// with this nominal rate the virtual clock of the embedded server advances equally slowly.
@@ -114,7 +114,7 @@ impl Run {
 fn survival(recording: &Recording, variant: usize) -> Vec<Vec<f64>> {
     let repetitions = recording.variants[variant].repetitions.iter();
     let probed = repetitions.map(|repetition| repetition.survival.as_ref().expect("it was probed"));
-    let share = |bucket: &cachebench::recording::model::Bucket| {
+    let share = |bucket: &cachebench_model::recording::records::Bucket| {
         bucket.present as f64 / bucket.written as f64
     };
     probed

@@ -25,7 +25,7 @@ fn run(place: &Place, code: i32, options: &str) -> Ending {
 fn has_warning(place: &Place, words: &str) -> bool {
     place
         .recording()
-        .warnings
+        .warning_sentences()
         .iter()
         .any(|one| one.contains(words))
 }

@@ -54,7 +54,7 @@ fn memory_and_growth_are_those_of_a_real_server() {
     place.must_end(
         0,
         &format!(
-            "capture {} --for 2s --rate 5000 --out keys.json",
+            "capture {} --for 2s --keys-per-second 5000 --out keys.json",
             server.url()
         ),
     );
@@ -118,7 +118,7 @@ fn the_answer_begins_with_the_cause_that_was_planted_in_a_real_server() {
         assert!(place.folder().join("out/answer.png").exists());
     };
     let capture = format!(
-        "capture {} --for 1s --rate 500 --out keys.json",
+        "capture {} --for 1s --keys-per-second 500 --out keys.json",
         server.url()
     );
     ask(&[
@@ -327,7 +327,7 @@ fn the_search_for_large_keys_goes_on_after_the_largest() {
         server.ask::<()>(&format!("SETRANGE {name} 100000 x"));
     }
     let capture = format!(
-        "capture {} --for 1s --rate 500 --out keys.json",
+        "capture {} --for 1s --keys-per-second 500 --out keys.json",
         server.url()
     );
     place.must_end(0, &capture);

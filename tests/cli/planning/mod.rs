@@ -18,7 +18,7 @@ mod watch;
 
 use std::fs;
 
-use cachebench::traffic::slot;
+use cachebench_traffic::slot;
 use serde_json::{Value, json};
 
 use self::shop::{KEY_BYTES, Served, Shop};

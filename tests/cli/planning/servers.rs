@@ -34,7 +34,7 @@ fn captured_from(server: &Server) -> Place {
     );
     let capture = |seconds: u32| {
         format!(
-            "capture {} --for {seconds}s --rate 1000 --out keys.json",
+            "capture {} --for {seconds}s --keys-per-second 1000 --out keys.json",
             server.url()
         )
     };

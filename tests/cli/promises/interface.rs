@@ -1,24 +1,13 @@
-//! Subcommands, options, directives, workload keys and JSON fields of the releases.
+//! Subcommands, options, directives, workload keys and JSON fields change only on purpose.
 
 use std::collections::BTreeSet;
+use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{fixture_json, fixture_text, output_of, schema, text_of_release};
+use super::{fixture_text, output_of, schema};
 use crate::common::{Kind, Server};
 use crate::tool::{Ending, cachebench};
-
-/// The arguments before `--help` are parsed, but nothing is started. This also finds options that the help no longer shows.
-#[test]
-fn every_subcommand_and_option_is_accepted() {
-    let ending = |line: &str| Ending::of(cachebench().args(line.split(' ')));
-    for line in fixture_text("command_lines.txt").lines() {
-        let Ending { code, stderr, .. } = ending(line);
-        assert_eq!(code, Some(0), "cachebench {line}\n{stderr}");
-    }
-    ending("run --gone --help").must_be(2, &["--gone"]);
-    ending("schema gone --help").must_be(2, &["gone"]);
-}
 
 #[test]
 fn the_server_has_every_directive() {
@@ -28,16 +17,6 @@ fn the_server_has_every_directive() {
         let mut get = redis::cmd("CONFIG");
         let reply: Vec<String> = get.arg("GET").arg(name).query(&mut connection).unwrap();
         assert_eq!(reply.first().map(String::as_str), Some(name));
-    }
-}
-
-#[test]
-fn every_workload_key_and_json_field_is_still_in_its_schema() {
-    for (name, old) in fixture_json("schemas.json").as_object().unwrap() {
-        let (old, new) = (names_in(old), names_in(&schema(name)));
-        assert!(old.len() > 1, "{name}");
-        let gone: Vec<_> = old.difference(&new).collect();
-        assert!(gone.is_empty(), "`schema {name}` has lost {gone:#?}");
     }
 }
 
@@ -79,17 +58,8 @@ fn each_short_help_fits_on_two_screens_and_names_only_options_that_exist() {
     }
 }
 
-fn must_be_listed(present: &BTreeSet<String>, listed: &BTreeSet<String>, list: &str) {
-    let gone: Vec<_> = listed.difference(present).collect();
-    let new: Vec<_> = present.difference(listed).collect();
-    assert!(
-        gone.is_empty() && new.is_empty(),
-        "gone: {gone:#?}\nto be listed in tests/fixtures/unreleased/{list}: {new:#?}"
-    );
-}
-
-#[test]
-fn the_options_are_those_that_are_listed() {
+/// Each subcommand, and each option after its subcommand.
+fn options() -> BTreeSet<String> {
     let mut present = BTreeSet::new();
     let all = help("");
     let lines = all
@@ -117,71 +87,41 @@ fn the_options_are_those_that_are_listed() {
             }
         }
     }
-    // The help shows only the newer name of these.
-    for old in [
-        "fit --server",
-        "plan --server",
-        "simulate --server",
-        "gate --cell",
-        "trend --cell",
-        "capture --rate",
-        "compare --allow",
-        "cluster --set",
-        "export --to",
-    ] {
-        let ending = Ending::of(cachebench().args(old.split(' ')));
-        ending.must_be(2, &["a value is required"]);
-        assert!(present.insert(old.to_owned()), "{old}");
-    }
-    let listed = [
-        "5480c5a",
-        "be9712d",
-        "297e3729",
-        "909446b0",
-        "fda3925a",
-        "a6fdd486",
-        "unreleased",
-    ]
-    .map(|release| text_of_release(release, "options.txt"));
-    must_be_listed(
-        &present,
-        &listed.concat().lines().map(str::to_owned).collect(),
-        "options.txt",
-    );
+    present
 }
 
-#[test]
-fn the_workload_keys_and_json_fields_are_those_that_are_listed() {
-    let fields = |name: &str, schema: &Value| -> Vec<String> {
-        names_in(schema)
-            .iter()
-            .map(|path| format!("{name} {path}"))
-            .collect()
-    };
-    let released: Value =
-        serde_json::from_str(&text_of_release("5480c5a", "schemas.json")).unwrap();
-    let released = released.as_object().unwrap().iter();
-    let mut listed: BTreeSet<_> = released
-        .flat_map(|(name, schema)| fields(name, schema))
-        .collect();
-    let later = [
-        "be9712d",
-        "297e3729",
-        "909446b0",
-        "fda3925a",
-        "a6fdd486",
-        "unreleased",
-    ]
-    .map(|release| text_of_release(release, "fields.txt"));
-    listed.extend(later.concat().lines().map(str::to_owned));
+/// Each workload key and JSON field, after the name of its schema.
+fn fields() -> BTreeSet<String> {
     let help = help("schema");
-    let documents = help.lines().take_while(|line| *line != "Options:");
+    let lines = help.lines().take_while(|line| *line != "Options:");
     let documents =
-        documents.filter_map(|line| Some(line.trim().strip_prefix("- ")?.split_once(':')?.0));
-    let present = documents
-        .flat_map(|name| fields(name, &schema(name)))
-        .collect();
-    must_be_listed(&present, &listed, "fields.txt");
+        lines.filter_map(|line| Some(line.trim().strip_prefix("- ")?.split_once(':')?.0));
+    let mut fields = BTreeSet::new();
+    for name in documents {
+        let paths = names_in(&schema(name));
+        fields.extend(paths.iter().map(|path| format!("{name} {path}")));
+    }
+    fields
+}
+
+/// The snapshot makes each change of the interface visible in its commit.
+#[test]
+fn the_options_and_fields_are_those_of_the_snapshot() {
+    let snapshot = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/interface.txt");
+    let present = &options() | &fields();
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        let lines: Vec<&str> = present.iter().map(String::as_str).collect();
+        fs::write(snapshot, lines.join("\n") + "\n").unwrap();
+    }
+    let text = fs::read_to_string(snapshot).unwrap();
+    let listed: BTreeSet<String> = text.lines().map(str::to_owned).collect();
+    assert!(
+        present == listed,
+        "gone: {:#?}\nnew: {:#?}\nIf that is intended, run `UPDATE_DOCS=1 cargo test --test cli promises::interface`. \
+         What is gone needs an upgrade step in CHANGELOG.md.",
+        &listed - &present,
+        &present - &listed
+    );
 }
 
 #[test]

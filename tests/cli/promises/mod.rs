@@ -1,10 +1,8 @@
-//! The two promises: the interface of each release keeps working, and the files that it wrote keep opening whole.
+//! The two promises: the documented interface changes only on purpose, and the files of each release keep opening whole.
 
 mod behaviour;
 mod interface;
-mod plans;
 mod results;
-mod rust_items;
 mod settings_and_results;
 mod stored_files;
 
@@ -22,11 +20,6 @@ fn of_release(release: &str, name: &str) -> PathBuf {
 
 fn text_of_release(release: &str, name: &str) -> String {
     fs::read_to_string(of_release(release, name)).expect("a fixture")
-}
-
-/// Removes the `labels` of a stored plan. They only word an answer, so the examples may gain some.
-fn remove_labels(plan: &mut Value) {
-    plan.as_object_mut().expect("a plan").remove("labels");
 }
 
 fn fixture(name: &str) -> PathBuf {

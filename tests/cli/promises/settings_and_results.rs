@@ -1,50 +1,25 @@
-//! The settings and results of commit 5480c5a for which the released types have no fields. Files keep them word for word, and a
-//! program that passes a plan or a recording on loses none of them.
+//! Stored files keep the settings and results of a run, and none of its passwords.
 
 use std::fs;
 use std::path::Path;
 
-use cachebench::gate::comparable::plan_differences;
-use cachebench::recording::merge::add_recording;
-use cachebench::recording::model::Recording;
-use cachebench::recording::read::read;
-use cachebench::recording::write::write_recording;
-use cachebench::runner::{self, NoObserver, StopFlag};
-use cachebench::workload::plan::{Action, PhaseEnd, Plan};
-use cachebench::workload::{Overrides, load, parse};
+use cachebench_files::write::write_recording;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::merge::add_recording;
+use cachebench_model::recording::records::Recording;
+use cachebench_runner as runner;
+use cachebench_runner::NoObserver;
+use cachebench_stored::plan::frozen;
+use cachebench_stored::read::{self, read};
+use cachebench_verdicts::gate::comparable::plan_differences;
+use cachebench_workload::{Changes, load, parse};
 use serde_json::Value;
 
+use super::of_release;
 use super::stored_files::must_have_the_values_of;
-use super::{of_release, text_of_release};
 use crate::common::{Kind, Server};
 use crate::tool::{Ending, Place, cachebench};
-
-/// The path of each workload with its stored plan.
-fn plans() -> Vec<(String, String)> {
-    let text = text_of_release("5480c5a", "plans.txt");
-    let lines = text
-        .lines()
-        .map(|line| line.split_once(' ').expect("two columns"));
-    lines
-        .map(|(file, plan)| (file.to_owned(), plan.to_owned()))
-        .collect()
-}
-
-#[test]
-fn a_workload_gives_the_stored_plan_that_it_gave() {
-    for (file, stored) in plans() {
-        let mut check = cachebench();
-        check.current_dir(env!("CARGO_MANIFEST_DIR"));
-        let ending = Ending::of(check.args(["check", &file, "--output-format", "json"]));
-        ending.must_be(0, &[]);
-        let plan = &ending.stdout[ending.stdout.find("\"plan\": ").unwrap() + 8..];
-        let mut plans = serde_json::Deserializer::from_str(plan).into_iter::<Value>();
-        let mut plan = plans.next().unwrap().unwrap();
-        super::remove_labels(&mut plan);
-        let plan: Plan = serde_json::from_str(&plan.to_string()).unwrap();
-        assert_eq!(serde_json::to_string(&plan).unwrap(), stored, "{file}");
-    }
-}
 
 fn json(file: &Path) -> Value {
     serde_json::from_slice(&fs::read(file).expect("a file")).expect("JSON")
@@ -78,8 +53,23 @@ fn a_recording_is_written_again_with_every_note_and_entry() {
     }
 }
 
+fn to_json(plan: &Plan) -> Value {
+    serde_json::to_value(frozen::Plan::from(plan)).expect("JSON")
+}
+
+fn from_json(json: Value) -> Plan {
+    Plan::from(&serde_json::from_value::<frozen::Plan>(json).expect("a plan"))
+}
+
 fn run(plan: &Plan) -> Recording {
-    runner::run(plan, Vec::new(), &mut NoObserver, &StopFlag::new()).expect("a run")
+    runner::run(
+        plan,
+        &Default::default(),
+        Vec::new(),
+        &mut NoObserver,
+        &StopFlag::new(),
+    )
+    .expect("a run")
 }
 
 #[test]
@@ -99,24 +89,7 @@ fn the_reads_of_all_key_spaces_add_up_to_those_of_the_phase() {
 }
 
 #[test]
-fn a_change_that_a_program_makes_reaches_every_compared_plan() {
-    let mut plan =
-        parse("keys: { count: 50 }\ncompare: { clients: [1, 2] }\nrepeat: 1\nphases: [ save: {} ]")
-            .unwrap();
-    let Action::Load(load) = &mut plan.phases[0].action else {
-        panic!("a load")
-    };
-    load.until = PhaseEnd::Count(20);
-    let sent: Vec<u64> = run(&plan)
-        .variants
-        .iter()
-        .map(|one| one.repetitions[0].phases[0].operations)
-        .collect();
-    assert_eq!(sent, [20, 20]);
-}
-
-#[test]
-fn compared_servers_get_their_passwords_although_no_note_has_them() {
+fn compared_servers_get_their_passwords_although_no_file_has_them() {
     let secrets = ["first-secret", "second-secret"];
     let servers = secrets.map(|secret| {
         let server = Server::start(Kind::Cachebench, &[]).unwrap();
@@ -129,21 +102,10 @@ fn compared_servers_get_their_passwords_although_no_note_has_them() {
             secrets[index], servers[index].port
         )
     });
-    let yaml = |others: &str| {
-        format!(
-            "keys: {{ count: 5 }}\ncompare: {{ target: ['{first}', '{second}'{others}] }}\nrepeat: 1\nphases: [ save: {{}} ]"
-        )
-    };
-    let with_sentinels = parse(&yaml(
-        ", 'redis+sentinel://127.0.0.1:1/shop?sentinel_password=third-secret'",
-    ))
-    .unwrap();
-    assert!(
-        !with_sentinels.notes.concat().contains("-secret"),
-        "{:?}",
-        with_sentinels.notes
+    let yaml = format!(
+        "keys: {{ count: 5 }}\ncompare: {{ target: ['{first}', '{second}'] }}\nrepeat: 1\nphases: [ save: {{}} ]"
     );
-    let recording = run(&parse(&yaml("")).unwrap());
+    let recording = run(&parse(&yaml).unwrap());
     assert!(
         recording
             .variants
@@ -151,7 +113,9 @@ fn compared_servers_get_their_passwords_although_no_note_has_them() {
             .map(|one| one.repetitions[0].phases[0].operations)
             .eq([5, 5])
     );
-    assert!(!recording.plan.notes.concat().contains("compare.password"));
+    let folder = tempfile::tempdir().unwrap();
+    let text = fs::read_to_string(write_recording(&recording, folder.path()).unwrap()).unwrap();
+    assert!(!text.contains("-secret") && !text.contains("compare.password"));
 }
 
 #[test]
@@ -172,10 +136,10 @@ fn names_of_files_and_columns_are_taken_as_they_are() {
     let plan = load(
         inner.join("w.yaml").to_str().unwrap(),
         yaml,
-        &Overrides::default(),
+        &Changes::default(),
     )
     .unwrap();
-    let stored: Plan = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
+    let stored = from_json(to_json(&plan));
     assert_eq!(stored, plan);
     assert!(
         run(&stored).variants[0].repetitions[0]
@@ -208,17 +172,17 @@ fn merged_recordings_have_the_mean_and_the_longest_lag_of_the_replicas() {
         let mut recording = json(&of_release("5480c5a", "recordings/replicas.json"));
         *recording.pointer_mut(LAG).unwrap() =
             serde_json::json!({ "hits": mean, "misses": longest });
-        serde_json::from_value::<Recording>(recording).unwrap()
+        read::parse(recording.to_string().as_bytes(), Path::new("")).unwrap()
     };
     const LAG: &str =
         "/cells/0/repetitions/0/phases/0/reads_by_space/(replica lag in microseconds)";
     let mut whole = with_lag(100, 900);
     add_recording(&mut whole, &with_lag(200, 500)).unwrap();
     add_recording(&mut whole, &with_lag(600, 700)).unwrap();
-    assert_eq!(
-        serde_json::to_value(whole).unwrap().pointer(LAG),
-        Some(&serde_json::json!({ "hits": 300, "misses": 900 }))
-    );
+    let lag = whole.variants[0].repetitions[0].phases[0]
+        .replica_lag
+        .unwrap();
+    assert_eq!([lag.mean.as_micros(), lag.longest.as_micros()], [300, 900]);
 }
 
 #[test]
@@ -238,10 +202,7 @@ fn a_simulation_of_compared_servers_stores_nothing_about_their_passwords() {
 #[test]
 fn a_column_with_a_unit_in_its_name_is_that_of_an_earlier_release() {
     let plan = parse("phases: [ replay: { file: t.csv, format: csv, columns: { key: key, time: time (in days) } } ]").unwrap();
-    let mut earlier = serde_json::to_value(&plan).unwrap();
+    let mut earlier = to_json(&plan);
     assert!(earlier.as_object_mut().unwrap().remove("traces").is_some());
-    assert_eq!(
-        plan_differences(&serde_json::from_value(earlier).unwrap(), &plan),
-        []
-    );
+    assert_eq!(plan_differences(&from_json(earlier), &plan), []);
 }

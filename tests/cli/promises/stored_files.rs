@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use cachebench::recording::read::read;
-use cachebench::sizing::key_sample::KeySample;
+use cachebench_sizing::sample::key_sample::KeySample;
+use cachebench_stored::read::read;
+use cachebench_stored::recording::StoredRecording;
 use embedded_server::cluster::{Cluster, Settings};
 use serde_json::Value;
 
@@ -51,7 +52,7 @@ fn recordings_are_read_whole_and_reported() {
     ] {
         let file = format!("recordings/{name}.json");
         let recording = read(&fixture(&file)).unwrap();
-        let again = serde_json::to_value(&recording).unwrap();
+        let again = serde_json::to_value(StoredRecording::from(&recording)).unwrap();
         must_have_the_values_of(&fixture_json(&file), &again);
         let summary = output_of(&format!("report {file}"));
         assert_eq!(summary["cells"][0]["phases"][0]["name"], phase);

@@ -83,7 +83,7 @@ impl Experiment {
             self.lengthen(folder);
             let output = cachebench(folder, &format!("run sale.yaml --target {url} --out sale"));
             let recording =
-                cachebench::recording::read::read(&folder.join("sale")).expect("a recording");
+                cachebench_stored::read::read(&folder.join("sale")).expect("a recording");
             let phases = &recording.variants[0].repetitions[0].phases;
             let measured = &phases[phases.len() - 1 - usize::from(self.longer_s > 0)..];
             let hits: u64 = measured.iter().map(|phase| phase.hits).sum();

@@ -6,7 +6,7 @@ mod shop;
 use std::fmt::Write as _;
 use std::fs;
 
-use cachebench::recording::read::read;
+use cachebench_stored::read::read;
 
 use crate::common::Kind;
 use crate::tool::Place;

@@ -2,7 +2,7 @@
 
 use std::process::{Child, Command};
 
-use cachebench::recording::model::EventRecord;
+use cachebench_model::recording::records::EventRecord;
 
 use super::{first_repetition, redis};
 use crate::common::wait::wait_until;

@@ -82,7 +82,7 @@ fn stop(run: Child, place: &Place) -> String {
             .success()
     );
     run.wait_with_output().unwrap();
-    place.recording().warnings.join("\n")
+    place.recording().warning_sentences().join("\n")
 }
 
 fn kill(mut run: Child) {
@@ -94,7 +94,7 @@ fn kill(mut run: Child) {
 fn run_again(target: &str) -> String {
     let place = Place::with(&WORKLOAD.replace("for: 1h", "count: 5"));
     Ending::of(place.run().args(["--target", target, "--allow", "config"])).must_be(0, &[]);
-    place.recording().warnings.join("\n")
+    place.recording().warning_sentences().join("\n")
 }
 
 fn address_of(sentinel: &Sentinel) -> String {

@@ -9,7 +9,7 @@ mod sharding;
 
 use std::collections::BTreeSet;
 
-use cachebench::recording::model::Repetition;
+use cachebench_model::recording::records::Repetition;
 
 use crate::common::{Kind, Server};
 use crate::tool::Place;

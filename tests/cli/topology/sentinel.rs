@@ -148,7 +148,7 @@ fn a_failover_under_the_address_of_the_master_is_reported_and_leaves_no_keys() {
         let made = format!("has made 127.0.0.1:{} the master", replica.port);
         let ending = Ending::from(run.wait_with_output().unwrap());
         ending.must_be(0, &[]);
-        let warnings = place.recording().warnings.join("\n");
+        let warnings = place.recording().warning_sentences().join("\n");
         assert!(
             warnings.contains(&made) && warnings.contains("redis+sentinel://"),
             "{warnings}"

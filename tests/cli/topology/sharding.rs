@@ -5,8 +5,10 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use cachebench::runner::{Event, Observer, StopFlag};
-use cachebench::workload::{self, Overrides};
+use cachebench_loadgen::StopFlag;
+use cachebench_runner::{Event, Observer};
+use cachebench_workload as workload;
+use cachebench_workload::Changes;
 
 use super::{first_repetition, keys, metrics, redis};
 use crate::common::{Server, free_port, program_or_skip, wait_while_running};
@@ -102,9 +104,9 @@ fn every_key_goes_to_the_same_server_as_through_twemproxy() {
         let Some(proxy) = Twemproxy::start(folder.path(), &servers, &settings) else {
             return;
         };
-        let overrides = Overrides {
+        let overrides = Changes {
             target: Some(url(&servers) + query),
-            ..Overrides::default()
+            ..Changes::default()
         };
         let plan = workload::load("w.yaml", text, &overrides)
             .unwrap_or_else(|problems| panic!("{problems}"));

@@ -7,12 +7,13 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use cachebench::simulate::{CacheSetting, CacheSize, Policy, simulate};
-use cachebench::trace::{Action, Format, Key, Trace};
-use cachebench::traffic::belady::{Cache, ExistingKeys, Use, optimal_hits};
-use cachebench::workload;
-use cachebench::workload::plan::Variant;
-use eviction::{PolicyParameters, SimulatedPolicy};
+use cachebench_model::plan::TraceFormat as Format;
+use cachebench_model::plan::Variant;
+use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate};
+use cachebench_traces::trace::{Action, Key, Trace};
+use cachebench_traffic::belady::{Cache, ExistingKeys, Use, optimal_hits};
+use cachebench_workload as workload;
+use eviction::PolicyParameters;
 
 const CACHE: Cache = Cache {
     room: 14_000,
@@ -54,44 +55,21 @@ fn simulated_caches_have_the_same_misses_as_in_another_simulator() {
     };
     let capacities = [1000, 5000, 14_000, 30_000, 70_000];
     let expected = [
-        (
-            SimulatedPolicy::Lru,
-            [358_717, 266_759, 207_906, 174_329, 151_074],
-        ),
-        (
-            SimulatedPolicy::Fifo,
-            [385_756, 291_887, 231_589, 194_534, 163_361],
-        ),
-        (
-            SimulatedPolicy::Clock,
-            [358_394, 266_513, 208_622, 176_627, 151_935],
-        ),
-        (
-            SimulatedPolicy::Sieve,
-            [345_097, 249_360, 198_304, 171_398, 151_757],
-        ),
-        (
-            SimulatedPolicy::S3Fifo,
-            [327_709, 232_187, 188_416, 167_768, 151_328],
-        ),
-        (
-            SimulatedPolicy::Arc,
-            [353_482, 254_043, 201_778, 170_314, 150_708],
-        ),
+        ("lru", [358_717, 266_759, 207_906, 174_329, 151_074]),
+        ("fifo", [385_756, 291_887, 231_589, 194_534, 163_361]),
+        ("clock", [358_394, 266_513, 208_622, 176_627, 151_935]),
+        ("sieve", [345_097, 249_360, 198_304, 171_398, 151_757]),
+        ("s3-fifo", [327_709, 232_187, 188_416, 167_768, 151_328]),
+        ("arc", [353_482, 254_043, 201_778, 170_314, 150_708]),
     ];
     let trace = folder.join("twitter_c52_1m.oracleGeneral.zst");
     for (policy, misses) in expected {
         let settings = capacities.map(|keys| CacheSetting {
-            policy: Policy::Eviction(policy),
+            policy: Policy::named(policy).unwrap(),
             size: CacheSize::Keys(keys),
             parameters: PolicyParameters::default(),
         });
-        assert_eq!(
-            simulated(&trace, &settings, 1.0),
-            misses,
-            "{}",
-            policy.name()
-        );
+        assert_eq!(simulated(&trace, &settings, 1.0), misses, "{policy}");
     }
 }
 
@@ -103,16 +81,11 @@ fn a_tenth_of_the_keys_predicts_the_misses_of_all() {
     };
     let trace = folder.join("twitter_c52_1m.oracleGeneral.zst");
     let setting = |policy| CacheSetting {
-        policy: Policy::Eviction(policy),
+        policy: Policy::named(policy).unwrap(),
         size: CacheSize::Keys(14_000),
         parameters: PolicyParameters::default(),
     };
-    let settings = [
-        SimulatedPolicy::Lru,
-        SimulatedPolicy::S3Fifo,
-        SimulatedPolicy::Arc,
-    ]
-    .map(setting);
+    let settings = ["lru", "s3-fifo", "arc"].map(setting);
     let (all, sampled) = (
         simulated(&trace, &settings, 1.0),
         simulated(&trace, &settings, 0.1),
@@ -130,7 +103,7 @@ fn simulated(trace: &Path, caches: &[CacheSetting], share: f64) -> Vec<u64> {
     );
     let mut plan = workload::parse(&yaml).unwrap();
     plan.variants = vec![Variant::default(); caches.len()];
-    let recording = simulate(&plan, caches, share, Vec::new()).unwrap();
+    let recording = simulate(&plan, &Default::default(), caches, share, Vec::new()).unwrap();
     let variants = recording.variants.iter();
     variants
         .map(|variant| variant.repetitions[0].phases[0].misses)
@@ -145,7 +118,7 @@ fn caches_with_a_size_in_bytes_have_the_same_misses_as_in_another_simulator() {
         return;
     };
     let settings = [1 << 18, 1 << 20, 4 << 20, 8 << 20, 16 << 20].map(|bytes| CacheSetting {
-        policy: Policy::Eviction(SimulatedPolicy::Lru),
+        policy: Policy::named("lru").unwrap(),
         size: CacheSize::Bytes {
             bytes,
             server: None,

@@ -4,15 +4,15 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::path::Path;
 
-use cachebench::simulate::server_memory::ServerMemory;
-use cachebench::sizing::access_log::{Access, KeyGrowth};
-use cachebench::sizing::answer::{Answer, Curve, Estimate};
-use cachebench::sizing::plan::{PlanRequest, plan};
-use cachebench::sizing::source::Source;
-use cachebench::sizing::usage_profile::UsageProfile;
-use cachebench::trace::{Action, Format, Key, Trace};
+use cachebench_model::plan::TraceFormat as Format;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::log::touches;
+use cachebench_sizing::order::plan::PlanRequest;
+use cachebench_traces::trace::{Action, Key, Trace};
 
 use super::traces;
+use crate::sizing::sources::{Requests, plan, with_keys};
 
 const TRAFFIC_FACTOR: f64 = 6.0;
 
@@ -44,7 +44,7 @@ fn plan_from_a_sixth(path: &Path, seed: u64) -> Answer {
     let name = path.display().to_string();
     let mut trace = Trace::new(&name, File::open(path).unwrap(), &Format::OracleGeneral).unwrap();
     let mut numbers = HashMap::new();
-    let mut profile = UsageProfile::new(TRAFFIC_FACTOR);
+    let mut log = Requests::default();
     let mut random = seed;
     while let Some(request) = trace.next().unwrap() {
         let Action::Access(access) = request.action else {
@@ -58,14 +58,8 @@ fn plan_from_a_sixth(path: &Path, seed: u64) -> Answer {
             .wrapping_add(1_442_695_040_888_963_407);
         if (random >> 33).is_multiple_of(6) {
             let fresh = numbers.len() as u32;
-            let access = Access {
-                key: *numbers.entry(id).or_insert(fresh),
-                bytes: 100,
-                similar_bytes: 0,
-                growth: KeyGrowth::Same,
-                is_read: true,
-            };
-            profile.request(request.at_ns / 1_000_000, access);
+            let key = *numbers.entry(id).or_insert(fresh);
+            log.add(request.at_ns / 1_000_000, touches::Action::Read, key, 100);
         }
     }
     let request = PlanRequest {
@@ -76,20 +70,7 @@ fn plan_from_a_sixth(path: &Path, seed: u64) -> Answer {
         node_types: Vec::new(),
         replicas_per_master: 1,
     };
-    plan(&Source::Requests(profile.finish().unwrap()), &request).unwrap()
-}
-
-fn with_keys(curve: &Curve, keys: f64) -> Estimate {
-    let Some(next) = curve.points.iter().position(|point| point.keys >= keys) else {
-        return curve.points.last().unwrap().hit_ratio;
-    };
-    let (from, to) = (curve.points[next - 1], curve.points[next]);
-    let between = |a: f64, b: f64| a + (b - a) * (keys - from.keys) / (to.keys - from.keys);
-    Estimate {
-        value: between(from.hit_ratio.value, to.hit_ratio.value),
-        low: between(from.hit_ratio.low, to.hit_ratio.low),
-        high: between(from.hit_ratio.high, to.hit_ratio.high),
-    }
+    plan(&log.source(), &request).unwrap()
 }
 
 #[test]

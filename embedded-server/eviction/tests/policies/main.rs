@@ -10,14 +10,20 @@ mod reference;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use eviction::table::TunedPolicy;
 use eviction::{
     Candidate, EvictionPolicy, KeyRef, KeyScope, KeySource, PolicyName, PolicyParameters, Rng,
-    SimulatedEviction, SimulatedPolicy, UsePolicy,
+    SimulatedEviction, UsePolicy,
 };
 use proptest::prelude::*;
 
 /// Keys from this number on may not be evicted, like keys without a TTL under a `volatile-` policy.
 const KEPT_FROM: u64 = 50;
+
+fn named(name: &str) -> TunedPolicy {
+    let mut all = TunedPolicy::ALL.iter();
+    *all.find(|policy| policy.name() == name).unwrap()
+}
 
 /// The metadata of all keys in a cache. Each key that may be evicted has a TTL.
 struct Keys(BTreeMap<u64, u32>);
@@ -169,9 +175,10 @@ fn caches() -> impl Iterator<Item = Cache> {
         keys: BTreeSet::new(),
         kept_from,
     };
-    let simulated = SimulatedPolicy::ALL.iter();
+    let simulated = TunedPolicy::ALL.iter();
     let simulated = simulated.filter(|policy| PolicyName::from_name(policy.name()).is_none());
-    let simulated = simulated.map(move |policy| cache(policy.create(&parameters, Boxed), u32::MAX));
+    let simulated =
+        simulated.map(move |policy| cache(policy.create(&parameters, 40, Boxed), u32::MAX));
     let server = PolicyName::ALL.iter().map(move |name| {
         let kept_from = match name {
             PolicyName::NoEviction => 0,
@@ -203,16 +210,16 @@ proptest! {
 #[test]
 fn popular_keys_survive_a_scan_where_the_paper_says_so() {
     for (policy, survives) in [
-        (SimulatedPolicy::Lru, false),
-        (SimulatedPolicy::Fifo, false),
-        (SimulatedPolicy::S3Fifo, true),
-        (SimulatedPolicy::Arc, true),
-        (SimulatedPolicy::Lirs, true),
-        (SimulatedPolicy::WTinyLfu, true),
-        (SimulatedPolicy::Gdsf, true),
+        ("lru", false),
+        ("fifo", false),
+        ("s3-fifo", true),
+        ("arc", true),
+        ("lirs", true),
+        ("w-tinylfu", true),
+        ("gdsf", true),
     ] {
         let mut cache = Cache {
-            policy: policy.create(&PolicyParameters::default(), Boxed),
+            policy: named(policy).create(&PolicyParameters::default(), 20, Boxed),
             keys: BTreeSet::new(),
             kept_from: u32::MAX,
         };
@@ -226,6 +233,6 @@ fn popular_keys_survive_a_scan_where_the_paper_says_so() {
         for other in others.take(39) {
             cache.request(other, 20);
         }
-        assert_eq!(cache.request(0, 20), survives, "{}", policy.name());
+        assert_eq!(cache.request(0, 20), survives, "{policy}");
     }
 }

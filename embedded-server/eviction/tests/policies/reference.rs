@@ -2,10 +2,7 @@
 
 use std::collections::HashMap;
 
-use eviction::{
-    EvictionPolicy, PolicyName, PolicyParameters, Rng, SimulatedEviction, SimulatedPolicy,
-    UsePolicy,
-};
+use eviction::{EvictionPolicy, PolicyName, PolicyParameters, Rng, SimulatedEviction, UsePolicy};
 
 /// The keys of 100,000 requests. Some keys are more popular than others, popularity changes slowly, and every eighth key is
 /// requested only once.
@@ -57,23 +54,26 @@ fn miss_ratios_agree_with_libcachesim() {
     // `cachesim TRACE oracleGeneral POLICY 1000,3000 --ignore-obj-size 1`, in points. W-TinyLFU differs by its sketch: other keys
     // share counters, and these are halved at other times.
     for (policy, expected, tolerance) in [
-        (SimulatedPolicy::Lru, [81.28, 57.95], 0.01),
-        (SimulatedPolicy::Fifo, [82.85, 62.97], 0.01),
-        (SimulatedPolicy::Clock, [80.20, 55.87], 0.01),
-        (SimulatedPolicy::Sieve, [73.78, 48.03], 0.01),
-        (SimulatedPolicy::S3Fifo, [69.86, 47.10], 0.01),
-        (SimulatedPolicy::Arc, [70.84, 47.17], 0.01),
-        (SimulatedPolicy::TwoQ, [72.77, 50.85], 0.01),
-        (SimulatedPolicy::Lirs, [70.73, 47.13], 0.05),
-        (SimulatedPolicy::WTinyLfu, [70.75, 47.33], 2.0),
-        (SimulatedPolicy::Gdsf, [77.63, 52.00], 0.01),
+        ("lru", [81.28, 57.95], 0.01),
+        ("fifo", [82.85, 62.97], 0.01),
+        ("clock", [80.20, 55.87], 0.01),
+        ("sieve", [73.78, 48.03], 0.01),
+        ("s3-fifo", [69.86, 47.10], 0.01),
+        ("arc", [70.84, 47.17], 0.01),
+        ("2q", [72.77, 50.85], 0.01),
+        ("lirs", [70.73, 47.13], 0.05),
+        ("w-tinylfu", [70.75, 47.33], 2.0),
+        ("gdsf", [77.63, 52.00], 0.01),
     ] {
         for (capacity, expected) in [1000, 3000].into_iter().zip(expected) {
-            let found = policy.create(&PolicyParameters::default(), Misses(capacity)) / 1000.0;
+            let found = crate::named(policy).create(
+                &PolicyParameters::default(),
+                capacity as u64,
+                Misses(capacity),
+            ) / 1000.0;
             assert!(
                 (found - expected).abs() <= tolerance,
-                "{} with {capacity} keys: {found:.3} % instead of {expected} %",
-                policy.name()
+                "{policy} with {capacity} keys: {found:.3} % instead of {expected} %"
             );
         }
     }

@@ -14,9 +14,6 @@ use eviction::alloc_size::heap_bytes;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_types_stream::*;
-
 /// Estimated memory of a block in the B-tree in bytes: its share of a tree node.
 const BLOCK_BYTES: usize = 48;
 /// The memory in bytes of the first node of the B-tree of blocks, which has room for 11 of them.

@@ -10,9 +10,7 @@ use super::super::key_of_request;
 use super::super::node_connection::{ASKING, LOST, TIMEOUT, UNREACHABLE};
 use super::super::redirect::{REDIRECTIONS_MAX, Redirection};
 use super::super::split_by_slot::{Joined, Parts};
-use super::super::successes::Need;
 use super::{FOREVER, Failure, Library};
-use crate::MapExt as _;
 use crate::outages::{Demand, KeyAccess, OutageWatch, TROUBLE_MIN_NS};
 use crate::refusals::symptom_of;
 use cachebench_model::plan::{LostReplies, ReadFrom, Resend};
@@ -97,9 +95,8 @@ impl<'a> Call<'a> {
 
     async fn attempts(mut self) -> Vec<u8> {
         let settings = &self.library.settings;
-        if let Some(need) = self.need() {
-            self.library.counters.successes().want(need);
-            self.library.counters.count_wanted(need.slot, 1);
+        if let Some(slot) = self.request.slot {
+            self.library.counters.count_wanted(slot, 1);
         }
         loop {
             let (error, delay) = match self.attempt().await {
@@ -115,9 +112,6 @@ impl<'a> Call<'a> {
                     return TIMEOUT.to_vec();
                 }
                 Err(failure) => {
-                    if let Some(need) = self.need() {
-                        self.library.counters.successes().count(need, false);
-                    }
                     self.report(Some(Symptom::Unreachable));
                     self.library.plan_refresh(self.node);
                     let delay = self.library.backoff(self.failures);
@@ -191,19 +185,10 @@ impl<'a> Call<'a> {
         Ok(reply)
     }
 
-    fn need(&self) -> Option<Need> {
-        Some(Need {
-            slot: self.request.slot?,
-            may_use_replica: self.request.reads
-                && self.library.access.read_from != ReadFrom::Masters,
-        })
-    }
-
     fn demand(&self) -> Option<Demand> {
-        let Need {
-            slot,
-            may_use_replica,
-        } = self.need()?;
+        let slot = self.request.slot?;
+        let may_use_replica =
+            self.request.reads && self.library.access.read_from != ReadFrom::Masters;
         Some(Demand {
             master: self.library.counters.owner(slot),
             slot,
@@ -227,12 +212,6 @@ impl<'a> Call<'a> {
     fn note_reply(&self, reply: &[u8]) {
         if !is_redirection(reply) {
             self.report(symptom_of(reply, 1));
-        }
-        if let Some(need) = self.need().filter(|_| !is_redirection(reply)) {
-            self.library
-                .counters
-                .successes()
-                .count(need, !reply.starts_with(b"-"));
         }
     }
 

@@ -24,8 +24,6 @@ use super::node_connection::{SLOTS, access_to_nodes};
 use super::slot_map::Map;
 use super::topology;
 use super::topology::Shard;
-use crate::AccessExt as _;
-use crate::MapExt as _;
 use crate::connect::open_connection;
 use crate::outages::OutageWatch;
 use crate::resp::value::Value;

@@ -39,9 +39,6 @@ impl ClusterConnection {
                 let start = self.requests.len();
                 encode(&mut self.requests);
                 let request = self.addressed(start, node, *destination);
-                if let Some(need) = request.need() {
-                    self.map.successes().want(need);
-                }
                 self.pending.push_back(request);
             }
             let ids = first..first + run.len() as Id;
@@ -76,7 +73,7 @@ impl ClusterConnection {
         }
         self.map.set_failing(node, false);
         self.watch.passed_over = 0;
-        if self.answered_by.is_some() || self.reports_all() || self.map.successes().is_active() {
+        if self.answered_by.is_some() || self.reports_all() {
             (0..replies).for_each(|_| self.remove_oldest(Outcome::Success));
         } else {
             self.forget_oldest(replies);

@@ -112,7 +112,6 @@ impl ClusterConnection {
             return_reply(&reply, request.part, &mut group.joined, &mut replies);
             self.count_reply(&request, Outcome::of(&reply, request.commands));
         }
-        self.map.successes().end_batch(&mut self.successes);
         Some((first, replies))
     }
 

@@ -1,7 +1,6 @@
 //! Finds the rows of the table that a plan uses. No pattern here has `..`, so that the compiler asks for the row of a new field.
 
 use super::{Setting, table as row};
-use crate::GeneratedValuesExt as _;
 use crate::command_table::command_keys::{KnownArgument, known_arguments};
 use crate::plan::clean_up::CleanUp;
 use crate::plan::compared::Dimension;

@@ -3,7 +3,6 @@
 use embedded_server::embed::socketless::{DATABASES, Executable, KeyNote, Socketless, Words};
 
 use super::{Act, Kind, Log, Mark, NONE, OnConnection, Use};
-use crate::TraceExt as _;
 use crate::key_pattern::of_traces::KeyNames;
 use crate::reactions::forms;
 use crate::reactions::from_memory::Remainder;

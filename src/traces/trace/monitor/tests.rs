@@ -3,12 +3,11 @@
 use std::io::Cursor;
 
 use super::*;
-use crate::TraceExt as _;
 use crate::trace::survey::Survey;
 use crate::trace::{Format, Trace};
 
 fn open(log: &str) -> Trace {
-    Trace::of_format("t", Cursor::new(log.to_owned()), &Format::Monitor).unwrap()
+    Trace::new("t", Cursor::new(log.to_owned()), &Format::Monitor).unwrap()
 }
 
 fn read<T>(trace: &mut Trace, describe: impl Fn(&Request<'_>, &[Vec<u8>]) -> T) -> Vec<T> {

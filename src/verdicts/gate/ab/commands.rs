@@ -7,9 +7,7 @@ use super::estimate::{estimate, of_medians};
 use super::judgement::{Finding, decide};
 use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
-use crate::RulesExt as _;
 use crate::gate::ab_decision::Verdict;
-use cachebench_workload::AmountExt as _;
 
 /// The least tolerance for the median latency of a command.
 const LATENCY_MIN: Amount = Amount::Relative(0.1);

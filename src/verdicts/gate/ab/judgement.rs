@@ -9,17 +9,13 @@ use super::estimate::{Estimate, PAIRS_MIN, estimate};
 use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
 use super::stalls;
-use crate::AbMetricExt as _;
-use crate::RulesExt as _;
 use crate::difference::{self, Difference, Evidence, Probabilities};
 use crate::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
-use crate::verdict::{Passage, PassageExt as _};
+use crate::verdict::Passage;
 use cachebench_model::plan::Better;
-use cachebench_workload::AmountExt as _;
 
 /// The change of a metric from the baseline to another server. Changes are relative: 0.05 means 5 % more.
 #[derive(Debug, Clone, PartialEq, JsonSchema)]
-#[non_exhaustive]
 pub struct Finding {
     /// The compared metric.
     pub metric: AbMetric,
@@ -82,7 +78,6 @@ impl Serialize for Finding {
 
 /// The result of an A/B test after a number of pairs of measurements.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Judgement {
     /// The number of pairs on which the result is based.
     pub pairs: usize,
@@ -290,10 +285,9 @@ impl Finding {
     }
 }
 
-#[easy_ext::ext(FindingExt)]
-pub impl Finding {
+impl Finding {
     /// The tolerance as a share of the baseline's value.
-    fn floor(&self) -> f64 {
+    pub fn floor(&self) -> f64 {
         let [baseline, _] = self.values.unwrap_or([1.0; 2]);
         self.tolerance.share_of(baseline)
     }
@@ -344,19 +338,18 @@ impl Judgement {
     }
 }
 
-#[easy_ext::ext(JudgementExt)]
-pub impl Judgement {
-    fn commands(&self) -> &[CommandFinding] {
+impl Judgement {
+    pub fn commands(&self) -> &[CommandFinding] {
         &self.commands
     }
 
-    fn not_judged(&self) -> &[AbMetric] {
+    pub fn not_judged(&self) -> &[AbMetric] {
         &self.not_judged
     }
 
     /// Call this if other programs have competed for the cores. The CPU time then stands in for the throughput and the latencies that
     /// cannot be decided, unless the user has asked for them.
-    fn excuse_busy_machine(&mut self, rules: &Rules) {
+    pub fn excuse_busy_machine(&mut self, rules: &Rules) {
         let has_cpu_time = self
             .candidate
             .iter()
@@ -374,7 +367,7 @@ pub impl Judgement {
     }
 
     /// If the two instances of the baseline differ in throughput or a latency, all of these are unreliable.
-    fn is_too_noisy_for(&self, metric: AbMetric) -> bool {
+    pub fn is_too_noisy_for(&self, metric: AbMetric) -> bool {
         let affects =
             |one: &AbMetric| *one == metric || one.is_wall_time() && metric.is_wall_time();
         self.unfit.iter().any(affects)

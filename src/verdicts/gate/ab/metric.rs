@@ -5,7 +5,6 @@ use serde::Serialize;
 
 use crate::gate::ab_decision::Metric;
 use cachebench_model::plan::metric::{Definition, PhaseMeasure, RunMeasure};
-use cachebench_workload::AmountExt as _;
 use cachebench_workload::tolerance::Allowance;
 pub use cachebench_workload::tolerance::Amount;
 
@@ -15,7 +14,6 @@ const RESIDENT_NOISE_BYTES: f64 = 1024.0 * 1024.0;
 /// A metric that an A/B test compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum AbMetric {
     /// Share of reads that found their key.
     HitRatio,
@@ -74,13 +72,9 @@ impl AbMetric {
     }
 }
 
-#[easy_ext::ext(AbMetricExt)]
-pub impl AbMetric
-where
-    Self: Sized,
-{
+impl AbMetric {
     /// In the order in which reports show them.
-    const ALL: [Self; 9] = [
+    pub const ALL: [Self; 9] = [
         Self::HitRatio,
         Self::Throughput,
         Self::Mean,
@@ -92,7 +86,7 @@ where
         Self::ResidentMemory,
     ];
 
-    fn definition(self) -> Definition {
+    pub fn definition(self) -> Definition {
         match (self, self.measure()) {
             (_, Some(measure)) => measure.definition(),
             (Self::ResidentMemory, None) => RunMeasure::ResidentMemory.definition(),
@@ -101,13 +95,13 @@ where
     }
 
     /// The name in the catalogue, such as `latency.p99`.
-    fn name(self) -> String {
+    pub fn name(self) -> String {
         let fixed = || self.definition().name.to_owned();
         self.measure().map_or_else(fixed, PhaseMeasure::name)
     }
 
     /// The name on the command line, such as `p99`.
-    fn short_name(self) -> String {
+    pub fn short_name(self) -> String {
         match self {
             Self::Stall => "stall".to_owned(),
             Self::Memory => "memory".to_owned(),
@@ -117,22 +111,22 @@ where
     }
 
     /// The metric with this short name, or this name in the catalogue.
-    fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         let is_called = |one: &Self| one.short_name() == name || one.name() == name;
         Self::ALL.into_iter().find(is_called)
     }
 
-    fn default_tolerance(self) -> Amount {
+    pub fn default_tolerance(self) -> Amount {
         self.row().2
     }
 
     /// The default tolerance as a share of the baseline.
-    fn tolerated_share(self) -> f64 {
+    pub fn tolerated_share(self) -> f64 {
         self.default_tolerance().share_of(1.0)
     }
 
     /// Whether the metric includes the time in which client or server wait for a core.
-    fn is_wall_time(&self) -> bool {
+    pub fn is_wall_time(&self) -> bool {
         matches!(self, Self::Throughput | Self::Mean | Self::P50 | Self::P99)
     }
 }
@@ -152,7 +146,6 @@ impl From<Metric> for AbMetric {
 
 /// Which metrics an A/B test judges, and how strictly.
 #[derive(Debug, Clone, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Rules {
     /// The metrics to judge; all if this is empty.
     pub metrics: Vec<AbMetric>,
@@ -203,21 +196,20 @@ impl Rules {
     }
 }
 
-#[easy_ext::ext(RulesExt)]
-pub impl Rules {
-    fn judging(metrics: Vec<AbMetric>) -> Self {
+impl Rules {
+    pub fn judging(metrics: Vec<AbMetric>) -> Self {
         Self {
             metrics,
             ..Self::default()
         }
     }
 
-    fn allow_memory_noise(&mut self, bytes: f64) {
+    pub fn allow_memory_noise(&mut self, bytes: f64) {
         self.memory_noise_bytes = self.memory_noise_bytes.max(bytes);
     }
 
     /// `commands` has the number of compared commands for each test of the suite.
-    fn set_suite(&mut self, commands: &[usize]) {
+    pub fn set_suite(&mut self, commands: &[usize]) {
         let suites = 1 + self.other_suites;
         let comparisons = commands.iter().map(|count| AbMetric::ALL.len() + 2 * count);
         self.tests = suites * commands.len();
@@ -225,12 +217,12 @@ pub impl Rules {
     }
 
     /// Lets so many `suites` together have the chance of a false alarm that one has alone.
-    fn share_among(&mut self, suites: usize) {
+    pub fn share_among(&mut self, suites: usize) {
         self.other_suites = suites.saturating_sub(1);
     }
 
     /// For a test without reads in a suite that has others. Returns false if no metric is left to judge.
-    fn leave_out_hit_ratio(&mut self) -> bool {
+    pub fn leave_out_hit_ratio(&mut self) -> bool {
         let judges_all = self.metrics.is_empty();
         self.metrics.retain(|metric| *metric != AbMetric::HitRatio);
         self.tolerances
@@ -238,12 +230,12 @@ pub impl Rules {
         judges_all || !self.metrics.is_empty()
     }
 
-    fn set_strict(&mut self, is_strict: bool) {
+    pub fn set_strict(&mut self, is_strict: bool) {
         self.is_strict = is_strict;
     }
 
     /// Whether two servers with this much resident memory count as equal.
-    fn has_equal_resident_memory(&self, [baseline, candidate]: [f64; 2]) -> bool {
+    pub fn has_equal_resident_memory(&self, [baseline, candidate]: [f64; 2]) -> bool {
         (candidate - baseline).abs()
             <= self
                 .tolerance(AbMetric::ResidentMemory, baseline)
@@ -251,15 +243,15 @@ pub impl Rules {
                 / 2.0
     }
 
-    fn allowances(&self) -> &[Allowance] {
+    pub fn allowances(&self) -> &[Allowance] {
         &self.allowances
     }
 
-    fn allow(&mut self, allowance: Allowance) {
+    pub fn allow(&mut self, allowance: Allowance) {
         self.allowances.push(allowance);
     }
 
-    fn judges(&self, metric: AbMetric) -> bool {
+    pub fn judges(&self, metric: AbMetric) -> bool {
         self.metrics.is_empty() || self.metrics.contains(&metric)
     }
 }

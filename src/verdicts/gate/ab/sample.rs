@@ -34,7 +34,6 @@ pub struct Sample {
 
 /// The measurements of all servers over the same short period, in which they got the same requests.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Samples {
     /// The measurements of the baseline.
     pub baseline: Sample,
@@ -44,9 +43,8 @@ pub struct Samples {
     pub candidate: Sample,
 }
 
-#[easy_ext::ext(SamplesExt)]
-pub impl Samples {
-    fn new(baseline: Sample, again: Option<Sample>, candidate: Sample) -> Self {
+impl Samples {
+    pub fn new(baseline: Sample, again: Option<Sample>, candidate: Sample) -> Self {
         Self {
             baseline,
             again,
@@ -110,9 +108,8 @@ impl Sample {
     }
 }
 
-#[easy_ext::ext(SampleExt)]
-pub impl Sample {
-    fn measured(
+impl Sample {
+    pub fn measured(
         figures: Figures,
         reads: u64,
         cpu_s: Option<f64>,
@@ -130,11 +127,15 @@ pub impl Sample {
     }
 
     /// The share of a core that the server has used while it had the load.
-    fn busy_share(&self) -> Option<f64> {
+    pub fn busy_share(&self) -> Option<f64> {
         Some(self.cpu_s? * self.figures.throughput / self.figures.requests.max(1) as f64)
     }
 
-    fn with_details(self, resident_bytes: Option<u64>, commands: Vec<(String, Sample)>) -> Self {
+    pub fn with_details(
+        self,
+        resident_bytes: Option<u64>,
+        commands: Vec<(String, Sample)>,
+    ) -> Self {
         Self {
             resident_bytes,
             commands,
@@ -143,7 +144,7 @@ pub impl Sample {
     }
 
     /// The metric of this server divided by that of `other`. `None` if either is missing or 0.
-    fn ratio(&self, metric: AbMetric, other: &Self) -> Option<f64> {
+    pub fn ratio(&self, metric: AbMetric, other: &Self) -> Option<f64> {
         let value = |one: &Self| one.fraction(metric).map(|(sum, count)| sum / count);
         let ratio = value(self)? / value(other)?;
         (ratio.is_finite() && ratio > 0.0).then_some(ratio)

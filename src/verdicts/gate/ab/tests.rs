@@ -4,7 +4,6 @@ use hdrhistogram::Histogram;
 
 use super::{AbMetric, Amount, Finding, Judgement, Latencies, Rules, Sample, Samples, judge};
 use crate::gate::ab_decision::{Figures, LOOKS, Verdict};
-use crate::{JudgementExt as _, RulesExt as _};
 use cachebench_traffic::Stream;
 
 /// A server that answers one client. `latencies` has times in microseconds, each with its number of requests.

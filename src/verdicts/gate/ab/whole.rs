@@ -3,8 +3,6 @@
 use super::judgement::Finding;
 use super::metric::{AbMetric, Amount, Rules};
 use super::wrong_nils::{self, WrongNils};
-use crate::AbMetricExt as _;
-use crate::RulesExt as _;
 use crate::difference::Evidence;
 use crate::difference::chance::{ERRORS_BETWEEN_RUNS, LEVEL};
 use crate::difference::runs::{Measured, SEEDS_MIN};
@@ -13,10 +11,9 @@ use crate::gate::exact::{self, FigureGate};
 use crate::gate::figures::{self, Figure};
 use crate::gate::limits::{Stance, stance};
 use crate::gate::warm_up;
-use crate::verdict::{Passage, PassageExt as _};
+use crate::verdict::Passage;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::records::{PhaseRecord, Recording};
-use cachebench_workload::AmountExt as _;
 
 const SEEDS_MAX: usize = 8;
 

@@ -6,7 +6,6 @@
 use super::metric::Rules;
 use super::sample::{Sample, Samples};
 use crate::gate::limits::{Stance, stance};
-use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, Write};
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};

@@ -2,10 +2,9 @@
 
 use super::finding::{Change, Finding, Metric, Verdict};
 use crate::difference::{self, Evidence};
-use crate::verdict::{Passage, PassageExt as _};
+use crate::verdict::Passage;
 use cachebench_model::plan::Better;
 use cachebench_model::usage::personal::means;
-use cachebench_workload::AmountExt as _;
 use cachebench_workload::Problems;
 use cachebench_workload::tolerance::{self, Allowance, Amount};
 

@@ -5,13 +5,12 @@ use super::leeway::Leeway;
 use super::pairs::Pair;
 use crate::difference::{self, Evidence};
 use crate::gate::expectations::holds;
-use crate::verdict::{Passage, PassageExt as _};
+use crate::verdict::Passage;
 use cachebench_model::plan::{Better, Comparison, Unit};
 use cachebench_model::stats::format;
 use cachebench_model::usage::histogram::Histogram;
 use cachebench_model::usage::personal;
 use cachebench_model::usage::{PatternUsage, Usage};
-use cachebench_workload::AmountExt as _;
 use cachebench_workload::tolerance::Amount;
 use cachebench_workload::{Problems, expression};
 

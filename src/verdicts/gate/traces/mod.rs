@@ -26,7 +26,7 @@ pub use pairs::Pair;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::verdict::{GateVerdict, Passage, PassageExt as _};
+use crate::verdict::{GateVerdict, Passage};
 use cachebench_model::recording::records::Outcome;
 use cachebench_model::usage::{NO_KEY, Usage};
 use cachebench_support::lists::applying;

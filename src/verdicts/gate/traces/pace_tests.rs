@@ -7,7 +7,6 @@ use rand::{RngExt as _, SeedableRng as _};
 use super::tests::objections;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::TraceFormat;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::trace::recorded::write::{Block, Detail, Packer, StoredReply, Word};
 use cachebench_traces::trace::recorded::{Context, End};
 use cachebench_traces::trace::{Action, Exchange, Outcome, Trace};
@@ -30,8 +29,7 @@ fn reply<'a>(exchange: &Exchange<'a>) -> Option<StoredReply<'a>> {
 
 /// Returns the trace with its times multiplied by `factor`, and with other `digits` in the names of its keys.
 fn changed(bytes: Vec<u8>, factor: f64, digits: [u8; 10]) -> Vec<u8> {
-    let mut trace =
-        Trace::of_format("", std::io::Cursor::new(bytes), &TraceFormat::Monitor).unwrap();
+    let mut trace = Trace::new("", std::io::Cursor::new(bytes), &TraceFormat::Monitor).unwrap();
     let (mut file, mut packer, mut keys) = (
         trace.header().unwrap().lines(),
         Packer::new().unwrap(),

@@ -5,15 +5,12 @@ use std::io::Cursor;
 use super::limits::Objective;
 use super::*;
 use cachebench_model::plan::TraceFormat;
-use cachebench_traces::TraceExt as _;
 use cachebench_traces::trace::Trace;
 use cachebench_traces::usage::{self, Log};
 
 fn read<const N: usize>(files: [Vec<u8>; N]) -> [Usage; N] {
     let open = files.map(|bytes| {
-        move || {
-            Ok(Trace::of_format("log", Cursor::new(bytes.clone()), &TraceFormat::Monitor).unwrap())
-        }
+        move || Ok(Trace::new("log", Cursor::new(bytes.clone()), &TraceFormat::Monitor).unwrap())
     });
     let logs = open.each_ref().map(|open| Log {
         file: String::new(),

@@ -269,9 +269,14 @@ fn a_trace_of_record_is_counted_as_by_a_server_that_already_had_keys() {
     log.must_count(counted_by(&server), "");
     let phase = log.phase("run", "--capacity 9mb");
     assert_eq!(phase.operations_by_kind.get("set"), None);
-    assert_eq!(phase.reads_by_space["(fields)"].misses, 3);
+    assert_eq!(phase.missing_fields, 3);
     let recording = log.0.recording();
-    assert!(!recording.warnings.concat().contains("sizes of values"));
+    assert!(
+        !recording
+            .warning_sentences()
+            .concat()
+            .contains("sizes of values")
+    );
     let samples = &recording.variants[0].repetitions[0].samples;
     assert!(samples.last().expect("a sample").used_memory_bytes > 10_000);
 }

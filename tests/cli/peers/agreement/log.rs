@@ -4,8 +4,8 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{Ipv4Addr, TcpStream};
 
-use cachebench::recording::model::PhaseRecord;
-use cachebench::recording::read;
+use cachebench_model::recording::records::PhaseRecord;
+use cachebench_stored::read;
 
 use crate::common::Server;
 use crate::tool::Place;
@@ -70,15 +70,10 @@ impl Log {
             &format!("{options} --clients 8 --set phases.replay.pipeline=4"),
         );
         assert_eq!((run.hits, run.misses), truth, "run");
-        assert_eq!(run.reads_by_space["(log)"].misses, 0, "left out");
+        assert_eq!(run.left_out.unwrap().some, 0, "left out");
         let simulated = self.phase("simulate", &format!("{options} --capacity 1M"));
         assert_eq!((simulated.hits, simulated.misses), truth, "simulate");
-        for counts in ["(log)", "(fields)"] {
-            assert_eq!(
-                simulated.reads_by_space.get(counts),
-                run.reads_by_space.get(counts),
-                "{counts}"
-            );
-        }
+        assert_eq!(simulated.left_out, run.left_out);
+        assert_eq!(simulated.missing_fields, run.missing_fields);
     }
 }

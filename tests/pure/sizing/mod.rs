@@ -1,18 +1,20 @@
 //! Tests of complete answers, from generated requests.
 
-use super::access_log::{Access, KeyGrowth};
-use super::plan::{PlanRequest, plan};
-use super::sampled_keys::SampledKeys;
-use super::source::Source;
-use super::usage_profile::UsageProfile;
+pub(crate) mod sources;
+
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
-use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::order::plan::{Wishes, plan_with};
-use cachebench_sizing::order::price_list::read_price_list;
+use cachebench_sizing::answer::{Answer, Goal, MemoryPartKind};
+use cachebench_sizing::fit::evidence::Given;
+use cachebench_sizing::fit::sampled_keys::check_sample;
+use cachebench_sizing::key_growth::KeyGrowth;
+use cachebench_sizing::log::touches::Action;
+use cachebench_sizing::order::plan::{PlanRequest, Wishes, plan_with};
+use cachebench_sizing::order::price_list::PriceList;
 use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_sizing::sample::capture::Capture;
-use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
+use cachebench_sizing::sample::key_sample::{self, KeySample, SampledKey};
+
+use sources::{Requests, Source, plan, with_keys};
 
 const KEYS: usize = 3000;
 const KEY_BYTES: u32 = 200;
@@ -37,19 +39,14 @@ fn shop(requests: usize) -> Vec<u32> {
     keys.collect()
 }
 
-fn profile(requests: &[u32], traffic_factor: f64, growth: KeyGrowth) -> Source {
-    let mut profile = UsageProfile::new(traffic_factor);
-    for (at_ms, key) in requests.iter().enumerate() {
-        let access = Access {
-            key: *key,
-            bytes: KEY_BYTES,
-            similar_bytes: 0,
-            growth,
-            is_read: true,
-        };
-        profile.request(at_ms as u64, access);
+fn profile(requests: &[u32], growth: KeyGrowth) -> Source {
+    let mut log = Requests::default();
+    for (at_ms, key) in (0..).zip(requests) {
+        log.add(at_ms, Action::Read, *key, KEY_BYTES);
     }
-    Source::Requests(profile.finish().unwrap())
+    let mut source = log.source();
+    source.growth = growth;
+    source
 }
 
 fn request(traffic_factor: f64) -> PlanRequest {
@@ -84,23 +81,10 @@ fn lru_hit_ratio(requests: &[u32], size: usize) -> f64 {
     hits as f64 / (requests.len() - requests.len() / 2) as f64
 }
 
-fn with_keys(curve: &Curve, keys: f64) -> Estimate {
-    let Some(next) = curve.points.iter().position(|point| point.keys >= keys) else {
-        return curve.points.last().unwrap().hit_ratio;
-    };
-    let (from, to) = (curve.points[next - 1], curve.points[next]);
-    let between = |a: f64, b: f64| a + (b - a) * (keys - from.keys) / (to.keys - from.keys);
-    Estimate {
-        value: between(from.hit_ratio.value, to.hit_ratio.value),
-        low: between(from.hit_ratio.low, to.hit_ratio.low),
-        high: between(from.hit_ratio.high, to.hit_ratio.high),
-    }
-}
-
 #[test]
 fn todays_curve_is_that_of_an_lru_cache() {
     let requests = shop(60_000);
-    let answer = plan(&profile(&requests, 1.0, KeyGrowth::Same), &request(1.0)).unwrap();
+    let answer = plan(&profile(&requests, KeyGrowth::Same), &request(1.0)).unwrap();
     for size in [100, 300, 1000] {
         let (curve, exact) = (
             with_keys(&answer.today, size as f64),
@@ -117,23 +101,17 @@ fn todays_curve_is_that_of_an_lru_cache() {
 fn four_times_the_traffic_is_predicted_from_a_quarter_of_the_requests() {
     let sale = shop(80_000);
     let mut random = 7_u64;
-    let mut profile = UsageProfile::new(4.0);
+    let mut log = Requests::default();
     for (at_ms, key) in sale.iter().enumerate() {
         random = random
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1);
         if random >> 62 == 0 {
-            let access = Access {
-                key: *key,
-                bytes: KEY_BYTES,
-                similar_bytes: 0,
-                growth: KeyGrowth::Same,
-                is_read: true,
-            };
-            profile.request(at_ms as u64, access);
+            let key = *key;
+            log.add(at_ms as u64, Action::Read, key, KEY_BYTES);
         }
     }
-    let answer = plan(&Source::Requests(profile.finish().unwrap()), &request(4.0)).unwrap();
+    let answer = plan(&log.source(), &request(4.0)).unwrap();
     for size in [100, 300, 1000] {
         let (predicted, exact) = (
             with_keys(&answer.sale, size as f64),
@@ -156,7 +134,7 @@ fn four_times_the_traffic_is_predicted_from_a_quarter_of_the_requests() {
 fn a_short_trace_is_not_certain_of_a_full_hit_ratio() {
     let interval = |requests: u32| {
         let requests: Vec<u32> = (0..requests).map(|request| request * 7 % 40).collect();
-        let answer = plan(&profile(&requests, 6.0, KeyGrowth::Same), &request(6.0)).unwrap();
+        let answer = plan(&profile(&requests, KeyGrowth::Same), &request(6.0)).unwrap();
         assert!(answer.order.hit_ratio.value > 0.9999);
         1.0 - answer.order.hit_ratio.low
     };
@@ -168,21 +146,18 @@ fn a_short_trace_is_not_certain_of_a_full_hit_ratio() {
 #[test]
 fn more_traffic_of_a_steady_workload_changes_no_hit_ratio() {
     let mut random = 3_u64;
-    let mut profile = UsageProfile::new(6.0).steady();
+    let mut log = Requests {
+        is_steady: true,
+        ..Requests::default()
+    };
     for at_ms in 0..60_000 {
         random = random
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1);
-        let access = Access {
-            key: (random >> 33) as u32 % 3000,
-            bytes: KEY_BYTES,
-            similar_bytes: 0,
-            growth: KeyGrowth::Same,
-            is_read: true,
-        };
-        profile.request(at_ms, access);
+        let key = (random >> 33) as u32 % 3000;
+        log.add(at_ms, Action::Read, key, KEY_BYTES);
     }
-    let answer = plan(&Source::Requests(profile.finish().unwrap()), &request(6.0)).unwrap();
+    let answer = plan(&log.source(), &request(6.0)).unwrap();
     for share in [0.1, 0.5, 0.9, 0.97] {
         let hit_ratio = with_keys(&answer.sale, share * 3000.0);
         assert!(
@@ -195,7 +170,7 @@ fn more_traffic_of_a_steady_workload_changes_no_hit_ratio() {
 #[test]
 fn keys_of_visitors_need_memory_in_proportion_to_the_traffic() {
     let requests = shop(60_000);
-    let curve = |growth: KeyGrowth| plan(&profile(&requests, 5.0, growth), &request(5.0)).unwrap();
+    let curve = |growth: KeyGrowth| plan(&profile(&requests, growth), &request(5.0)).unwrap();
     let [visitors, same, flash] =
         [KeyGrowth::PerVisitor, KeyGrowth::Same, KeyGrowth::Flash].map(curve);
     let today = with_keys(&visitors.today, 200.0).value;
@@ -213,13 +188,13 @@ fn with_small_nodes(traffic_factor: f64, database_limit_per_s: f64) -> PlanReque
     let prices = "name,memory,price\nsmall,0.25 MB,10\nmedium,0.5 MB,19\nlarge,1 MB,37\n";
     PlanRequest {
         database_limit_per_s: Some(database_limit_per_s),
-        node_types: read_price_list(prices).unwrap(),
+        node_types: PriceList::read(prices).unwrap().nodes,
         ..request(traffic_factor)
     }
 }
 
 fn answer(database_limit_per_s: f64) -> Answer {
-    let source = profile(&shop(60_000), 3.0, KeyGrowth::Same);
+    let source = profile(&shop(60_000), KeyGrowth::Same);
     plan(&source, &with_small_nodes(3.0, database_limit_per_s)).unwrap()
 }
 
@@ -308,7 +283,7 @@ fn an_impossible_limit_is_explained() {
         // Each tenth request is for a new key.
         *key = (KEYS + number) as u32;
     }
-    let source = profile(&requests, 3.0, KeyGrowth::Same);
+    let source = profile(&requests, KeyGrowth::Same);
     let answer = plan(&source, &with_small_nodes(3.0, 1.0)).unwrap();
     assert!(!answer.order.satisfies_goal && answer.needed_cache_bytes.is_none());
     assert!(answer.notes[0].starts_with("No cache keeps the database below 1 requests per second"));
@@ -331,7 +306,7 @@ fn sample(requests: &[u32]) -> KeySample {
     });
     let sampled: Vec<SampledKey> = sampled.collect();
     KeySample {
-        schema: super::key_sample::SCHEMA.to_owned(),
+        schema: key_sample::SCHEMA.to_owned(),
         server: "redis 8.2.3".to_owned(),
         taken_at: "2026-12-23T19:00:00Z".to_owned(),
         maxmemory_bytes: Some(0),
@@ -348,8 +323,8 @@ fn sample(requests: &[u32]) -> KeySample {
 #[test]
 fn idle_times_show_the_curve_of_a_server() {
     let requests = shop(60_000);
-    let keys = SampledKeys::new(&sample(&requests), |_| KeyGrowth::Same).unwrap();
-    let answer = plan(&Source::Keys(keys), &request(1.0)).unwrap();
+    let keys = Source::of_sample(&sample(&requests));
+    let answer = plan(&keys, &request(1.0)).unwrap();
     assert!((answer.basis.mean_key_bytes - f64::from(KEY_BYTES)).abs() < 0.1);
     for size in [500, 1000, 2000] {
         let (curve, exact) = (
@@ -375,8 +350,8 @@ fn a_sample_of_a_server_that_evicts_calls_no_limit_impossible() {
     full.dataset_bytes = 600 * u64::from(KEY_BYTES);
     full.maxmemory_bytes = Some(full.dataset_bytes);
     full.hit_ratio = Some(lru_hit_ratio(&requests, 600));
-    let keys = SampledKeys::new(&full, |_| KeyGrowth::Same).unwrap();
-    let answer = plan(&Source::Keys(keys), &with_small_nodes(4.0, 10.0)).unwrap();
+    let keys = Source::of_sample(&full);
+    let answer = plan(&keys, &with_small_nodes(4.0, 10.0)).unwrap();
     let all = with_keys(&answer.today, KEYS as f64);
     let exact = lru_hit_ratio(&requests, KEYS);
     assert!(all.low < exact && exact <= all.high, "{all:?}, {exact}");
@@ -426,21 +401,13 @@ fn expired_keys_miss_in_a_cache_of_any_size() {
     let quarter = sale.iter().filter(|(at_ms, _)| at_ms * 7919 % 1009 < 252);
     let today: Vec<(u64, u32)> = quarter.copied().collect();
     let exact_sale = with_expirations(&sale, |_, _, _| {});
-    let mut profile = UsageProfile::new(4.0);
-    let exact_today = with_expirations(&today, |at_ms, key, event| {
-        if matches!(event, Event::Expire) {
-            return profile.remove(key);
-        }
-        let access = Access {
-            key,
-            bytes: KEY_BYTES,
-            similar_bytes: 0,
-            growth: KeyGrowth::Same,
-            is_read: matches!(event, Event::Read),
-        };
-        profile.request(at_ms, access);
+    let mut log = Requests::default();
+    let exact_today = with_expirations(&today, |at_ms, key, event| match event {
+        Event::Read => log.add(at_ms, Action::Read, key, KEY_BYTES),
+        Event::Write => log.add(at_ms, Action::Write, key, KEY_BYTES),
+        Event::Expire => log.touches.remove(key),
     });
-    let answer = plan(&Source::Requests(profile.finish().unwrap()), &request(4.0)).unwrap();
+    let answer = plan(&log.source(), &request(4.0)).unwrap();
     for (curve, exact) in [(&answer.today, exact_today), (&answer.sale, exact_sale)] {
         let best = with_keys(curve, f64::INFINITY).value;
         assert!((best - exact).abs() < 0.03, "{best}, {exact}");
@@ -449,59 +416,45 @@ fn expired_keys_miss_in_a_cache_of_any_size() {
 
 #[test]
 fn missing_data_are_errors_that_say_what_to_do() {
-    let mut profile = UsageProfile::new(6.0);
-    let mut access = Access {
-        key: 0,
-        bytes: 0,
-        similar_bytes: 0,
-        growth: KeyGrowth::Same,
-        is_read: true,
+    let with_rate = |requests_per_s| PlanRequest {
+        requests_per_s: Some(requests_per_s),
+        ..request(6.0)
     };
-    profile.request(0, access);
-    let short = profile.clone().finish().unwrap_err().to_string();
+    let error =
+        |source: &Source, request: &PlanRequest| plan(source, request).unwrap_err().to_string();
+    let log = |action, keys, bytes| {
+        let mut log = Requests::default();
+        for key in 0..keys {
+            log.add(0, action, key, bytes);
+        }
+        log.source()
+    };
+    let short = error(&log(Action::Read, 1, 0), &with_rate(1000.0));
     assert!(
         short.contains("has 1 requests") && short.contains("at least 3,000"),
         "{short}"
     );
-    for key in 0..5000 {
-        access.key = key;
-        profile.request(0, access);
-    }
-    let sizes = profile.clone().finish().unwrap_err().to_string();
-    assert!(sizes.contains("for 100% of its keys") && sizes.contains("--sizes keys.json"));
-    access.bytes = 100;
-    for key in 0..5000 {
-        access.key = key;
-        profile.request(0, access);
-    }
-    let mut writes = UsageProfile::new(1.0);
-    for _ in 0..5000 {
-        let is_read = false;
-        writes.request(0, Access { is_read, ..access });
-    }
-    let writes = writes.finish().unwrap_err().to_string();
+    let sizes = error(&log(Action::Read, 5000, 0), &with_rate(1000.0));
+    assert!(
+        sizes.contains("for 100% of its keys") && sizes.contains("--sizes keys.json"),
+        "{sizes}"
+    );
+    let writes = error(&log(Action::Write, 5000, 100), &with_rate(1000.0));
     assert!(writes.contains("has 0 reads"), "{writes}");
-    let source = Source::Requests(profile.finish().unwrap());
-    let rate = plan(&source, &request(6.0)).unwrap_err().to_string();
+    let timeless = log(Action::Read, 5000, 100);
+    let rate = error(&timeless, &request(6.0));
     assert!(rate.contains("--rate"), "{rate}");
-    let factor = plan(&source, &request(0.5)).unwrap_err().to_string();
+    let factor = error(&timeless, &request(0.5));
     assert!(factor.contains("0.5; it must be from 1 to 100"), "{factor}");
 
     let mut idle = sample(&shop(20_000));
-    let source = Source::Keys(SampledKeys::new(&idle, |_| KeyGrowth::Same).unwrap());
-    let quiet = PlanRequest {
-        requests_per_s: Some(10.0),
-        ..request(6.0)
-    };
-    let rate = plan(&source, &quiet).unwrap_err().to_string();
+    let rate = error(&Source::of_sample(&idle), &with_rate(10.0));
     assert!(rate.contains("given as 10 per second"), "{rate}");
     for key in &mut idle.sampled {
         key.idle_s = None;
     }
     idle.maxmemory_policy = "allkeys-lfu".to_owned();
-    let idle = SampledKeys::new(&idle, |_| KeyGrowth::Same)
-        .unwrap_err()
-        .to_string();
+    let idle = error(&Source::of_sample(&idle), &request(6.0));
     assert!(
         idle.contains("policy `allkeys-lfu`") && idle.contains("with MONITOR"),
         "{idle}"
@@ -513,8 +466,8 @@ fn a_sample_without_todays_misses_is_no_answer() {
     let message = |change: fn(&mut KeySample)| {
         let mut sample = sample(&shop(20_000));
         change(&mut sample);
-        let keys = SampledKeys::new(&sample, |_| KeyGrowth::Same);
-        keys.err().map(|error| error.to_string())
+        let checked = check_sample(&Capture::from(sample), &Given::default());
+        checked.err().map(|error| error.to_string())
     };
     let asked = |message: Option<String>| message.is_some_and(|text| text.contains("--hit-ratio"));
     assert_eq!(message(|_| ()), None);
@@ -539,47 +492,41 @@ fn a_sample_without_todays_misses_is_no_answer() {
 
 #[test]
 fn keys_that_are_only_read_need_sizes() {
-    let profile = |similar_bytes: u32| {
-        let mut profile = UsageProfile::new(1.0);
-        for (at_ms, number) in (0..20_000).enumerate() {
-            let is_read = number % 2 == 0;
-            let access = Access {
-                key: number % 1000,
-                bytes: if is_read { 0 } else { KEY_BYTES },
-                similar_bytes,
-                growth: KeyGrowth::Same,
-                is_read,
-            };
-            profile.request(at_ms as u64, access);
+    let answer = |read_bytes: u32| {
+        let mut log = Requests::default();
+        for number in 0..20_000 {
+            if number % 2 == 0 {
+                log.add(number.into(), Action::Read, number % 1000, read_bytes);
+            } else {
+                log.add(number.into(), Action::Write, number % 1000, KEY_BYTES);
+            }
         }
-        profile.finish()
+        plan(&log.source(), &request(1.0))
     };
-    let message = profile(0).unwrap_err().to_string();
+    let message = answer(0).unwrap_err().to_string();
     assert!(message.starts_with("for 50% of its keys"), "{message}");
-    let source = Source::Requests(profile(15_000).unwrap());
-    let mean_key_bytes = plan(&source, &request(1.0)).unwrap().basis.mean_key_bytes;
+    let mean_key_bytes = answer(15_000).unwrap().basis.mean_key_bytes;
     let expected = f64::midpoint(15_000.0, f64::from(KEY_BYTES));
     assert!((mean_key_bytes - expected).abs() < 1e-6, "{mean_key_bytes}");
 }
 
 #[test]
 fn the_network_carries_large_values_as_often_as_they_are_requested() {
-    let mut profile = UsageProfile::new(1.0);
+    let mut log = Requests::default();
     for (at_ms, number) in (0..60_000).enumerate() {
         let is_offer = number % 2 == 0;
-        let access = Access {
-            key: if is_offer { number / 2 % 50 } else { number },
-            bytes: if is_offer { 100_000 } else { 200 },
-            similar_bytes: 0,
-            growth: KeyGrowth::Same,
-            is_read: true,
-        };
-        profile.request(at_ms as u64, access);
+        let key = if is_offer { number / 2 % 50 } else { number };
+        log.add(
+            at_ms as u64,
+            Action::Read,
+            key,
+            if is_offer { 100_000 } else { 200 },
+        );
     }
-    let source = Source::Requests(profile.finish().unwrap());
+    let source = log.source();
     let prices = "name,memory,price,network\nslow,64 MB,1,300\nfast,64 MB,2,1000\n";
     let request = PlanRequest {
-        node_types: read_price_list(prices).unwrap(),
+        node_types: PriceList::read(prices).unwrap().nodes,
         database_limit_per_s: Some(900.0),
         ..request(1.0)
     };
@@ -593,7 +540,7 @@ fn the_network_carries_large_values_as_often_as_they_are_requested() {
 
 #[test]
 fn many_requests_need_several_masters() {
-    let source = profile(&shop(60_000), 6.0, KeyGrowth::Same);
+    let source = profile(&shop(60_000), KeyGrowth::Same);
     let busy = |requests_per_s: f64| PlanRequest {
         requests_per_s: Some(requests_per_s),
         ..request(6.0)
@@ -612,39 +559,27 @@ fn many_requests_need_several_masters() {
 }
 
 #[test]
-fn a_sample_that_contradicts_its_hit_ratio_gets_no_order() {
+fn a_sample_that_contradicts_its_hit_ratio_is_noticed() {
     let mut full = sample(&shop(60_000));
     full.sampled.retain(|key| key.idle_s < Some(8.0));
     full.keys = full.sampled.len() as u64;
     full.dataset_bytes = full.keys * u64::from(KEY_BYTES);
     (full.maxmemory_bytes, full.hit_ratio) = (Some(full.dataset_bytes), Some(0.999));
-    let keys = SampledKeys::new(&full, |_| KeyGrowth::Same).unwrap();
-    let answer = plan(&Source::Keys(keys), &request(4.0)).unwrap();
-    assert!(!answer.order.satisfies_goal);
+    let predictor = Source::of_sample(&full).with(None, |sources| Predictor::new(sources, 4.0));
+    let disagreement = predictor.unwrap().disagreement().unwrap().to_string();
     assert!(
-        answer.notes[0].starts_with("Do not rely on this answer: a hit ratio of 99.9%"),
-        "{:?}",
-        answer.notes
+        disagreement.starts_with("a hit ratio of 99.9%"),
+        "{disagreement}"
     );
 }
 
 #[test]
 fn the_model_has_the_reads_of_today_and_of_the_sale() {
-    let capture = Capture::from(sample(&shop(60_000)));
-    let sources = Sources {
-        log: None,
-        capture: Some(&capture),
-        is_dump: false,
-        sizes: None,
-        given: Given::default(),
-        server: ServerMemory::Redis82.into(),
-        convert: |_, _, _, _| None,
-        replay: cachebench_simulator::scaled_model::misses,
-        miniature: cachebench_simulator::miniature::misses_per_s,
-        options: &|_| PatternOptions::default(),
-    };
-    let predictor = Predictor::new(&sources, 4.0).unwrap();
-    let planned = plan_with(&sources, &predictor, &request(4.0), &Wishes::default()).unwrap();
+    let (predictor, planned) = Source::of_sample(&sample(&shop(60_000))).with(None, |sources| {
+        let predictor = Predictor::new(sources, 4.0).unwrap();
+        let planned = plan_with(sources, &predictor, &request(4.0), &Wishes::default()).unwrap();
+        (predictor, planned)
+    });
     for (model, reads_per_s) in [(predictor.model(), 1000.0), (planned.sale, 4000.0)] {
         let classes = model.patterns.iter().flat_map(|pattern| &pattern.classes);
         let touches: f64 = classes.map(|class| class.all_touches_per_s()).sum();

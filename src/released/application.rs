@@ -1,3 +1,0 @@
-//! The released items of `cachebench::application`.
-
-pub use cachebench_application::Application;
