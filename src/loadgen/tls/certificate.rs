@@ -131,7 +131,7 @@ impl<'a> Certificate<'a> {
         period.is_some_and(|(first, last)| (first..=last).contains(&now.into_bytes()))
     }
 
-    pub(super) fn has_alternative_names(&self) -> bool {
+    fn has_alternative_names(&self) -> bool {
         values(self.extensions).any(|one| value_of(one, ALTERNATIVE_NAMES).is_some())
     }
 

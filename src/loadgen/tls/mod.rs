@@ -219,7 +219,7 @@ mod with {
             }
             (Verification::Full, Authority::File(file)) => {
                 let proof = match settings.server_name.is_empty() {
-                    true => Proof::ListedHost,
+                    true => Proof::HostUnlessTrusted,
                     false => Proof::Host,
                 };
                 builder

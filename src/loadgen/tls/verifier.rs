@@ -26,8 +26,9 @@ pub(super) enum Proof {
     Nothing,
     /// It owns the key of its certificate.
     Key,
-    /// Also verifies the host name, if the certificate has subject alternative names and is not itself a trusted one.
-    ListedHost,
+    /// Also verifies the host name, unless the certificate is itself a trusted one. Only its server has the key of such a certificate,
+    /// whereas an authority signs those of other servers and of clients too.
+    HostUnlessTrusted,
     /// Also verifies the host name.
     Host,
 }
@@ -163,7 +164,7 @@ impl ServerCertVerifier for Verifier {
         let is_trusted_itself = self.trusted.iter().flatten().any(|one| one == own);
         let checks_host = match self.proof {
             Proof::Nothing | Proof::Key => false,
-            Proof::ListedHost => !is_trusted_itself && parse(own)?.has_alternative_names(),
+            Proof::HostUnlessTrusted => !is_trusted_itself,
             Proof::Host => true,
         };
         if checks_host {

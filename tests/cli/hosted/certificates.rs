@@ -40,7 +40,7 @@ fn usual_certificates_are_accepted_only_with_their_authority() {
         "x509 -req -in old.csr -CA own.crt -CAkey own.key -set_serial 1 -out old.crt".to_owned(),
     );
 
-    let client = "ca=own.crt&certificate=old.crt";
+    let client = "ca=own.crt&server_name=old&certificate=old.crt";
     let cases: [(_, _, Attempts<'_>); 3] = [
         (
             "own",
@@ -57,6 +57,9 @@ fn usual_certificates_are_accepted_only_with_their_authority() {
             &[
                 (&format!("{client}&key=old.key"), ""),
                 (&format!("{client}&key=own.key"), "belong together"),
+                // The authority has signed this certificate for the host `old`, and not for 127.0.0.1.
+                ("ca=own.crt&certificate=old.crt&key=old.key", "server_name"),
+                ("ca=old.crt&certificate=old.crt&key=old.key", ""),
                 ("ca=other.crt", "UnknownIssuer"),
             ],
         ),

@@ -211,7 +211,11 @@ fn servers(settings: &Settings) -> Result<Vec<Server>, String> {
 fn encryption(settings: &Settings, environment: &Environment) -> Result<Encryption, String> {
     let root = environment.file(settings, "sslrootcert", ".postgresql/root.crt");
     let is_system = settings.get("sslrootcert") == Some("system");
-    let default = if is_system { "verify-full" } else { "prefer" };
+    // With `prefer`, which psql takes for a file, any server would get the password by refusing TLS.
+    let default = match settings.get("sslrootcert") {
+        Some(_) => "verify-full",
+        None => "prefer",
+    };
     let (mode, authority) = match (settings.get("sslmode").unwrap_or(default), root) {
         ("verify-full", Some(file)) if !is_system => {
             (Mode::VerifyFull, Some(Authority::File(file)))
@@ -286,6 +290,9 @@ mod tests {
     fn settings_that_do_not_fit_together_are_explained() {
         let error = |text| parse(text, &[]).unwrap_err();
         assert!(error("host=a,b,c port=1,2").contains("one value for each host"));
+        let mode = |text| parse(text, &[]).unwrap().encryption.mode;
+        assert_eq!(mode("sslrootcert=ca.crt"), Mode::VerifyFull);
+        assert_eq!(mode("sslrootcert=ca.crt sslmode=verify-ca"), Mode::Require);
         assert!(error("sslmode=verify-ca").contains("sslrootcert=FILE"));
         assert!(error("sslmode=require sslrootcert=system").contains("verify-full"));
         assert!(
