@@ -11,10 +11,8 @@
 #SBATCH --output=cachebench-%j.log
 set -eu
 
-# The parts meet at a server on the first node.
-port=7000
-cachebench serve --port "$port" --bind 0.0.0.0 --protected-mode no >/dev/null &
-server=$!
-trap 'kill $server' EXIT
+# The parts meet at a server that part 1 starts on the first node. The password keeps the other users of the cluster out.
+password=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+export CACHEBENCH_MEET="redis://:$password@$(hostname):7000"
 
-srun cachebench run "$@" --meet "redis://$(hostname):$port"
+srun cachebench run "$@"

@@ -12,15 +12,16 @@ port=${PORT:-7000}
 parts=$1
 shift
 job=cachebench-$$
+password=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
 
 host=$(docker info --format '{{.Swarm.NodeAddr}}')
-docker run --detach --rm --name "$job" --publish "$port:6379" "$image" >/dev/null
+docker run --detach --rm --name "$job" --publish "$port:6379" "$image" --requirepass "$password" >/dev/null
 trap 'docker service rm "$job" >/dev/null 2>&1 || true; docker stop "$job" >/dev/null' EXIT
 
 # Swarm replaces the slot 0 by the ID of the node, so cachebench needs that as well.
 docker service create --quiet --detach --name "$job" \
     --mode replicated-job --replicas "$parts" --max-concurrent "$parts" --restart-condition none --no-resolve-image \
-    --env CACHEBENCH_MEET="redis://$host:$port" --env CACHEBENCH_SIZE="$parts" --env 'CACHEBENCH_RUN={{.Service.ID}}' \
+    --env CACHEBENCH_MEET="redis://:$password@$host:$port" --env CACHEBENCH_SIZE="$parts" --env 'CACHEBENCH_RUN={{.Service.ID}}' \
     --env 'CACHEBENCH_RANK={{.Task.Slot}}' --env 'CACHEBENCH_NODE={{.Node.ID}}' \
     --mount type=volume,source=cachebench,target=/data \
     "$image" cachebench run "$@" >/dev/null
