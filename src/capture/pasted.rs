@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use serde_json::Value;
+use xxhash_rust::xxh3::xxh3_128;
 
 use cachebench_targets::Info;
 
@@ -51,7 +52,7 @@ const HEADINGS: [&str; 9] = [
 ];
 /// An output with this heading has a field of the same name, since a server without keys lists no database.
 pub(super) const KEYSPACE: &str = "Keyspace";
-/// The field that an output gets if its file names the address of its server.
+/// The field that an output gets if its file names the address of its server. It holds a hash, because an address can have a password.
 pub(super) const ADDRESS: &str = "server_address";
 
 #[rustfmt::skip]
@@ -108,7 +109,7 @@ pub fn is_info(begin: &str) -> bool {
         || begin.trim_start().starts_with("used_memory")
 }
 
-/// Returns the outputs in a text, each with its server's address if the text names that.
+/// Returns the outputs in a text, each with the hash of its server's address if the text names that.
 pub(super) fn outputs(text: &str) -> Vec<Fields> {
     let mut all = Vec::new();
     for (address, text) in by_address(text) {
@@ -117,8 +118,9 @@ pub(super) fn outputs(text: &str) -> Vec<Fields> {
         if !address.is_empty() {
             // A file may list the role of each address apart from its figures.
             let role = outputs.iter().find_map(|one| one.0.get("role").cloned());
+            let hash = format!("{:x}", xxh3_128(address.as_bytes()));
             for one in &mut outputs {
-                one.0.insert(ADDRESS.to_owned(), address.clone());
+                one.0.insert(ADDRESS.to_owned(), hash.clone());
                 if let Some(role) = &role {
                     one.0
                         .entry("role".to_owned())
@@ -165,7 +167,7 @@ fn scrapes(text: &str) -> Vec<&str> {
     let (mut all, mut seen, mut start, mut end) = (Vec::new(), BTreeSet::new(), 0, 0);
     for line in text.split_inclusive('\n') {
         let series = line
-            .split_once('}')
+            .rsplit_once('}')
             .or(line.split_once(' '))
             .map(|(series, _)| series);
         let series =
@@ -254,11 +256,15 @@ pub(super) fn address(series: &str) -> String {
 
 pub(super) fn label<'a>(line: &'a str, name: &str) -> Option<&'a str> {
     let start = |mark| Some(line.split_once(&format!("{mark}{name}=\""))?.1);
-    ['{', ',', ' ']
-        .into_iter()
-        .find_map(start)?
-        .split('"')
-        .next()
+    let rest = ['{', ',', ' '].into_iter().find_map(start)?;
+    // Prometheus escapes a quote within a value, but Grafana does not.
+    let is_end = |at: &usize| {
+        let backslashes = rest[..*at].bytes().rev().take_while(|byte| *byte == b'\\');
+        let next = rest[at + 1..].chars().next();
+        backslashes.count() % 2 == 0 && next.is_none_or(|next| ",} ".contains(next))
+    };
+    let end = rest.match_indices('"').map(|(at, _)| at).find(is_end);
+    Some(&rest[..end.unwrap_or(rest.len())])
 }
 
 /// Gives a line of redis_exporter the names of INFO.
@@ -493,13 +499,16 @@ mod tests {
         };
         let first = "app_kubernetes_io_instance=\"redis\",instance=\"a\"";
         let text = scrape(first, 1) + &scrape(first, 2) + &scrape("target=\"b\"", 3);
-        let found = outputs(&text).into_iter();
-        let found =
-            found.map(|one| [ADDRESS, "run_id", "keyspace_hits"].map(|name| one.0[name].clone()));
+        let found = outputs(&text);
+        let figures = found
+            .iter()
+            .map(|one| ["run_id", "keyspace_hits"].map(|name| one.0[name].as_str()));
         assert_eq!(
-            Vec::from_iter(found),
-            [["a", "r1", "1"], ["a", "r2", "2"], ["b", "r3", "3"]]
+            Vec::from_iter(figures),
+            [["r1", "1"], ["r2", "2"], ["r3", "3"]]
         );
+        let addresses = Vec::from_iter(found.iter().map(|one| &one.0[ADDRESS]));
+        assert!(addresses[0] == addresses[1] && addresses[1] != addresses[2]);
     }
 
     #[test]

@@ -4,8 +4,10 @@ use std::io::BufRead;
 
 use serde::Deserialize;
 use serde_json::Value;
+use xxhash_rust::xxh3::xxh3_128;
 
-use super::{Exports, STATISTICS, grafana, metric, words};
+use super::title::Title;
+use super::{Exports, STATISTICS, grafana};
 use cachebench_sizing::monitoring::series::{Kind, Point};
 
 #[derive(Deserialize)]
@@ -47,24 +49,29 @@ pub(super) fn read(exports: &mut Exports, file: impl BufRead) -> Result<(), Stri
         let page = page.map_err(|error| {
             format!("this is no whole output of `aws cloudwatch get-metric-data`: {error}")
         })?;
-        for result in page.metric_data_results {
-            let label = &result.label;
+        for (number, result) in (1..).zip(page.metric_data_results) {
+            let mut title = Title::read(
+                &result.label,
+                &format!("result {number}"),
+                &mut exports.nodes,
+            );
             let status = result.status_code.as_deref().unwrap_or("Complete");
             if !matches!(status, "Complete" | "PartialData") {
                 return Err(format!(
-                    "CloudWatch's result `{label}` has the status {status}; export it again"
+                    "CloudWatch's result `{title}` has the status {status}; export it again"
                 ));
             }
-            *exports.is_complete.entry(label.clone()).or_default() |= status == "Complete";
+            let pages = exports.is_complete.entry(xxh3_128(result.label.as_bytes()));
+            let (_, is_complete) = pages.or_insert((title.clone(), false));
+            *is_complete |= status == "Complete";
             // The output does not name the statistic unless the query has put it into the label or the ID.
-            let in_id = STATISTICS.iter().find(|name| {
+            let in_id = STATISTICS.into_iter().find(|name| {
                 result
                     .id
                     .split('_')
                     .any(|word| word.eq_ignore_ascii_case(name))
             });
-            let in_id = in_id.filter(|_| metric(label).is_some() && statistic(label).is_none());
-            let title = in_id.map_or(label.clone(), |statistic| format!("{label} {statistic}"));
+            title.statistic = title.statistic.or(in_id);
             let times = result.timestamps.iter().map(|time| time.0);
             exports.add(&title, times.zip(result.values).collect())?;
         }
@@ -72,13 +79,9 @@ pub(super) fn read(exports: &mut Exports, file: impl BufRead) -> Result<(), Stri
     Ok(())
 }
 
-fn statistic(title: &str) -> Option<&str> {
-    words(title).find(|word| STATISTICS.contains(word))
-}
-
 /// Turns sorted points, each at the start of its period, into rates or states at the end of that period.
 pub(super) fn convert(
-    title: &str,
+    title: &Title,
     (name, kind): (&str, Kind),
     points: &mut [Point],
 ) -> Result<(), String> {
@@ -88,13 +91,13 @@ pub(super) fn convert(
         .fold(f64::INFINITY, f64::min);
     // A period of a minute has a single value, so all statistics of it are the same.
     let is_single =
-        period_s <= 60.0 && statistic(title) != Some("SampleCount") || period_s.is_infinite();
-    let (is_usable, wanted) = match (kind, statistic(title)) {
+        period_s <= 60.0 && title.statistic != Some("SampleCount") || period_s.is_infinite();
+    let (is_usable, wanted) = match (kind, title.statistic) {
         (Kind::Gauge, found) => (!matches!(found, Some("Sum" | "SampleCount")), "Maximum"),
         (_, found) => (found == Some("Sum"), "Sum"),
     };
     if !is_usable && !is_single {
-        return Err(match statistic(title) {
+        return Err(match title.statistic {
             Some(found) => format!(
                 "`{title}` is the {found} of each period, but `{name}` is needed as its {wanted}; export it again with that statistic"
             ),

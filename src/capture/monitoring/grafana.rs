@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, Cursor, Read as _};
 
+use super::title::{Function, Title};
 use super::{Exports, metric, words};
 use cachebench_sizing::monitoring::series::{Clock, Metric, Point};
 
@@ -108,12 +109,11 @@ pub(super) fn read(exports: &mut Exports, mut file: impl BufRead) -> Result<(), 
         .delimiter(delimiter)
         .flexible(true)
         .from_reader(Cursor::new(header).chain(file));
-    let titles: Vec<String> = rows
-        .headers()
-        .map_err(|error| error.to_string())?
-        .iter()
+    let headers = rows.headers().map_err(|error| error.to_string())?;
+    let titles: Vec<Title> = (1..)
+        .zip(headers)
         .skip(1)
-        .map(str::to_owned)
+        .map(|(number, text)| Title::read(text, &format!("column {number}"), &mut exports.nodes))
         .collect();
     let mut columns = Columns {
         points: vec![Vec::new(); titles.len()],
@@ -139,7 +139,7 @@ pub(super) fn read(exports: &mut Exports, mut file: impl BufRead) -> Result<(), 
 
 #[derive(Default)]
 struct Columns {
-    titles: Vec<String>,
+    titles: Vec<Title>,
     points: Vec<Vec<Point>>,
     /// The time of the previous row, and how far that was from the row before it.
     previous: Option<(f64, f64)>,
@@ -181,16 +181,16 @@ impl Columns {
                 number(cell.trim().replace(',', ".").as_str()).filter(|_| has_decimal_comma)
             });
             let is_counter = || {
-                title.contains("redis_")
-                    && !title.contains(":rate")
-                    && !title.contains('(')
-                    && metric(title).is_some_and(|(metric, _)| metric <= Metric::Expired)
+                title.function == Function::None
+                    && title.metric.is_some_and(|(metric, name)| {
+                        metric <= Metric::Expired && name.starts_with("redis_")
+                    })
             };
             match parsed {
                 Some((value, is_rounded)) if !(is_rounded && is_counter()) => {
                     points.push((at_s, value))
                 }
-                _ if metric(title).is_none() => {}
+                _ if title.metric.is_none() => {}
                 _ => {
                     return Err(format!(
                         "`{cell}` in the column `{title}` has an unknown unit or too few digits; export the file again without `Formatted data`"

@@ -6,15 +6,16 @@ pub(crate) mod outputs;
 mod prometheus;
 #[cfg(test)]
 mod tests;
+mod title;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
-use super::pasted::{address, label};
 use super::saved::Saved;
 use cachebench_model::stats::format;
 use cachebench_sizing::monitoring::History;
 use cachebench_sizing::monitoring::series::{AllSeries, Kind, Metric, Name, Point};
+use title::{Function, Nodes, Title};
 
 /// The most points of all series together, which take 16 bytes each. Series of more than six hours keep one point per minute.
 const POINTS_MAX: usize = 100_000_000;
@@ -84,8 +85,9 @@ pub struct Exports {
     series: AllSeries,
     /// The titles of the series that are no known metric.
     unknown: BTreeSet<String>,
-    /// For each result of CloudWatch, whether its last page was among the files.
-    is_complete: BTreeMap<String, bool>,
+    nodes: Nodes,
+    /// For the hash of each label of CloudWatch, its title and whether its last page was among the files.
+    is_complete: BTreeMap<u128, (Title, bool)>,
     /// The `maxmemory-policy` of the latest series that names one.
     policy: Option<(f64, String)>,
     is_of_cloudwatch: Option<bool>,
@@ -118,10 +120,9 @@ impl Exports {
         }
     }
 
-    /// Adds the series with this title, which is a query, a name with labels, or the label of CloudWatch.
-    fn add(&mut self, title: &str, mut points: Vec<Point>) -> Result<(), String> {
-        let Some((metric, known)) = metric(title) else {
-            self.unknown.insert(title.to_owned());
+    fn add(&mut self, title: &Title, mut points: Vec<Point>) -> Result<(), String> {
+        let Some((metric, known)) = title.metric else {
+            self.unknown.insert(title.to_string());
             return Ok(());
         };
         points.retain(|(_, value)| !value.is_nan());
@@ -135,32 +136,26 @@ impl Exports {
             _ if is_of_cloudwatch => Kind::Rate,
             _ => counter_or_rate(title, known, &points)?,
         };
-        let node = if is_of_cloudwatch {
+        if is_of_cloudwatch {
             cloudwatch::convert(title, (known, kind), &mut points)?;
-            let others = title
-                .split_whitespace()
-                .filter(|word| *word != known && !STATISTICS.contains(word));
-            others.collect::<Vec<_>>().join(" ")
-        } else {
-            address(title)
-        };
-        if let Some(role) = label(title, "role").filter(|_| metric == Metric::IsMaster) {
+        }
+        if let (Metric::IsMaster, Some(is_master)) = (metric, title.is_master) {
             points
                 .iter_mut()
-                .for_each(|(_, value)| *value = f64::from(role == "master"));
+                .for_each(|(_, value)| *value = f64::from(is_master));
         }
-        if let Some((policy, (at_s, _))) = label(title, "maxmemory_policy").zip(points.last())
+        if let Some((policy, (at_s, _))) = title.policy.as_ref().zip(points.last())
             && self
                 .policy
                 .as_ref()
                 .is_none_or(|(latest_s, _)| latest_s < at_s)
         {
-            self.policy = Some((*at_s, policy.to_owned()));
+            self.policy = Some((*at_s, policy.clone()));
         }
-        let part = format!("{known} {}", label(title, "db").unwrap_or_default());
+        let part = format!("{known} {:?}", title.database);
         self.series.add(
             Name {
-                node,
+                node: title.node.to_string(),
                 metric,
                 part,
                 kind,
@@ -180,17 +175,16 @@ impl Exports {
     pub fn finish(mut self) -> Result<Saved, String> {
         if let Some((label, _)) = self
             .is_complete
-            .iter()
-            .find(|(_, is_complete)| !**is_complete)
+            .values()
+            .find(|(_, is_complete)| !is_complete)
         {
             return Err(format!(
                 "CloudWatch's result `{label}` is partial; add the files of the following pages, or run `aws` without `--no-paginate` and `--max-items`"
             ));
         }
-        if let Some(node) = self.series.finish() {
-            return Err(format!(
-                "the hits of the node `{node}` have two values at the same times; export each time once, and give each server its own label `instance`"
-            ));
+        if self.series.finish().is_some() {
+            let why = "the hits of a node have two values at the same times; export each time once, and give each server its own label `instance`";
+            return Err(why.to_owned());
         }
         let unknown: Vec<String> = self
             .unknown
@@ -231,24 +225,15 @@ impl Exports {
     }
 }
 
-/// The function in a query, or the end of a recording rule's name, says whether a series of redis_exporter is still a counter.
-fn counter_or_rate(title: &str, known: &str, points: &[Point]) -> Result<Kind, String> {
-    let query = title.split('{').next().unwrap_or(title);
-    let has = |function: &str| words(query).any(|word| word.starts_with(function));
-    let after_labels = title
-        .rsplit([')', '}'])
-        .next()
-        .filter(|end| end.len() < title.len());
-    let is_scaled = after_labels.is_some_and(|end| end.contains(['*', '/']));
+/// Decides whether a series of redis_exporter is still a counter.
+fn counter_or_rate(title: &Title, known: &str, points: &[Point]) -> Result<Kind, String> {
     let falls = points
         .windows(2)
         .filter(|pair| pair[1].1 < pair[0].1)
         .count();
-    if (has("rate") || has("irate")) && !is_scaled {
+    if title.function == Function::RatePerSecond {
         Ok(Kind::Rate)
-    } else if is_scaled
-        || has("increase")
-        || has("delta")
+    } else if title.function == Function::Other
         || falls as f64 > 1.0 + FALLS_MAX * points.len() as f64
     {
         Err(format!(

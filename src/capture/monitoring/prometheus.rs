@@ -6,9 +6,12 @@ use std::io::BufRead;
 use memchr::memmem;
 
 use super::Exports;
+use super::title::Title;
 use cachebench_sizing::monitoring::series::Point;
+use cachebench_support::mask;
 
 const CUT: &str = "the file ends in the middle of a series; export it again";
+const INVALID_LABELS: &str = "a series has no valid labels; export the file again";
 
 /// A series is `{"metric": {LABELS}, "values": [[TIME, "VALUE"], ...]}`, so each closing brace ends its labels or its values.
 pub(super) fn read(exports: &mut Exports, mut file: impl BufRead) -> Result<(), String> {
@@ -26,13 +29,11 @@ pub(super) fn read(exports: &mut Exports, mut file: impl BufRead) -> Result<(), 
             let labels = loop {
                 match serde_json::from_slice(&text[start + brace..]) {
                     Err(error) if error.is_eof() && extend(&mut text)? => {}
-                    labels => {
-                        break labels
-                            .map_err(|error| format!("a series has no valid labels: {error}"))?;
-                    }
+                    // The parser's message can quote a label.
+                    labels => break labels.map_err(|_| INVALID_LABELS)?,
                 }
             };
-            let title = title(&labels);
+            let title = Title::read(&with_labels(&labels), "without a name", &mut exports.nodes);
             text.clear();
             extend(&mut text)?;
             let list = memchr::memchr(b'[', &text)
@@ -74,6 +75,7 @@ fn check(exports: &mut Exports, text: &str) -> Result<(), String> {
             .nth(1)
     };
     if let Some(error) = field("errorType").and(field("error")) {
+        let error = without_labels(error);
         return Err(format!(
             "Prometheus has answered with an error: {error}; correct the query, and export again"
         ));
@@ -81,17 +83,32 @@ fn check(exports: &mut Exports, text: &str) -> Result<(), String> {
     if field("resultType").is_some_and(|kind| kind != "matrix") {
         return Err("this reply of Prometheus has only one moment; ask /api/v1/query_range instead of /api/v1/query".to_owned());
     }
-    exports
-        .notes
-        .extend(field("warnings").map(|warning| format!("Prometheus has warned: {warning}.")));
+    exports.notes.extend(
+        field("warnings")
+            .map(|warning| format!("Prometheus has warned: {}.", without_labels(warning))),
+    );
     Ok(())
 }
 
+/// A message of Prometheus up to the first labels or address that it quotes.
+fn without_labels(message: &str) -> String {
+    let words = message
+        .split(' ')
+        .take_while(|word| !word.contains(['{', '=', '@', '\\']) && !word.contains("://"));
+    let start = Vec::from_iter(words).join(" ");
+    let rest = if start.len() < message.len() {
+        " …"
+    } else {
+        ""
+    };
+    mask::one_line(&mask::ids_in(&start)) + rest
+}
+
 /// Writes the labels as Prometheus shows them.
-fn title(labels: &BTreeMap<String, String>) -> String {
+fn with_labels(labels: &BTreeMap<String, String>) -> String {
     let others = labels.iter().filter(|(name, _)| *name != "__name__");
     let others: Vec<String> = others
-        .map(|(name, value)| format!("{name}=\"{value}\""))
+        .map(|(name, value)| format!("{name}={value:?}"))
         .collect();
     format!(
         "{}{{{}}}",

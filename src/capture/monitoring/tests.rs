@@ -239,6 +239,33 @@ fn series_that_would_hide_or_double_a_node_are_refused() {
 }
 
 #[test]
+fn no_note_and_no_error_quotes_a_label() {
+    let private = "redis://app:Hush@a:6379";
+    let all = 0..=STEPS;
+    let of_prometheus = prometheus(all.clone()).replace("a:9121", private);
+    let of_cloudwatch =
+        |statistic, status| cloudwatch(all.clone(), statistic, status).replace("shop-001", "Hush");
+    let of_grafana = grafana().replace("_total[5m])", &format!("_total[5m]) {private}"));
+    let warning = format!(r#""warnings":["no answer from {private}"],"status""#);
+    for file in [
+        of_prometheus.replace("redis_memory_used_bytes", "redis_up"),
+        of_prometheus.replace("redis_keyspace_hits_total", "hits"),
+        of_prometheus.replace("redis_keyspace_misses_total", "redis_keyspace_hits_total"),
+        of_prometheus.replace("\"status\"", &warning),
+        of_cloudwatch("Sum", "Complete").replace("BytesUsedForCache", "CPUUtilization"),
+        of_cloudwatch("Average", "Complete"),
+        of_cloudwatch("Sum", "PartialData"),
+        of_cloudwatch("Sum", "Forbidden"),
+        of_grafana.replace("redis_memory_used_bytes", private),
+        of_grafana.replace("rate(", "increase("),
+        of_grafana.replace("ops/s", "ops/m"),
+    ] {
+        let told = read(&[file]).map_or_else(|error| error, |history| history.notes.concat());
+        assert!(!told.is_empty() && !told.contains("Hush"), "{told}");
+    }
+}
+
+#[test]
 fn a_trace_is_no_export() {
     for header in ["time,key,size", "Time,Key,Hits", "timestamp,id,misses,key"] {
         assert_eq!(Format::of(&format!("{header}\n1,2,3\n")), None, "{header}");
