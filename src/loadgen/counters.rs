@@ -197,6 +197,8 @@ pub struct WorkerCounters {
     errors: Vec<(Box<[u8]>, u64)>,
     /// The text of the first error reply with the general code `ERR`.
     unspecific: Option<Box<[u8]>>,
+    /// Whether replies can hold data of other applications, so that they are reduced before they are counted.
+    pub(crate) has_private_replies: bool,
     /// For each key space, the end of its range of key numbers, and the hits and misses of its keys. Empty if the keys
     /// are not divided into key spaces.
     spaces: Vec<(u64, Reads)>,
@@ -269,6 +271,7 @@ impl WorkerCounters {
             by_operation: operations.iter().map(kind).collect::<Result<_, _>>()?,
             errors: Vec::new(),
             unspecific: None,
+            has_private_replies: false,
             spaces: Vec::new(),
             verified: None,
             published: None,
@@ -508,7 +511,14 @@ impl WorkerCounters {
     /// Counts the error reply that `scanner` has just read.
     #[cold]
     pub(super) fn refused(&mut self, scanner: &Scanner) {
-        let word = scanner.word();
+        let mut word = scanner.word();
+        // A script can begin its error with any value that it has read.
+        let is_code = word
+            .iter()
+            .all(|byte| byte.is_ascii_uppercase() || *byte == b'_');
+        if self.has_private_replies && !is_code {
+            word = OTHER.as_bytes();
+        }
         self.error(word);
         let kind = self.by_operation.get(usize::from(self.last_operation));
         let is_write = kind.is_some_and(|kind| kind.is_write);

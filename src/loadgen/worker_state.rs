@@ -811,6 +811,7 @@ fn counters(
     let mut tally = WorkerCounters::new(&job.traffic.load.operations, is_open_loop, began_ns)
         .map_err(|error| LoadError::System(std::io::Error::other(error.to_string())))?;
     tally.count_by_key_space(job.traffic.keys);
+    tally.has_private_replies = job.data.has_private_replies;
     if verifies {
         tally.verify();
     }

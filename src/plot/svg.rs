@@ -197,7 +197,7 @@ fn escape(text: &str) -> String {
     text.replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")
-        .replace(char::is_control, " ")
+        .replace(cachebench_support::mask::controls, " ")
 }
 
 /// A drawn plot. All its texts are markup.

@@ -35,6 +35,7 @@ pub mod objectives;
 mod paths;
 pub mod permission;
 pub mod prerequisites;
+pub mod printed;
 mod problem;
 mod properties;
 mod quantity;
@@ -252,6 +253,7 @@ impl Loader {
             plan,
             defaults,
             tree: edited,
+            has_target_option: changes.target.is_some(),
         })
     }
 

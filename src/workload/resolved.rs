@@ -1,6 +1,7 @@
 //! The result of loading a workload with the options of a command line.
 
 use super::changes::Setting;
+use super::printed::{self, Logins};
 use super::yaml::{self, Node};
 use cachebench_model::plan::Plan;
 
@@ -11,6 +12,8 @@ pub struct Resolved {
     /// The settings whose default edit no other edit has replaced.
     pub(super) defaults: Vec<Setting>,
     pub(super) tree: Node,
+    /// Whether `--target` replaces the server of the tree.
+    pub(super) has_target_option: bool,
 }
 
 impl Resolved {
@@ -19,8 +22,12 @@ impl Resolved {
         self.defaults.contains(&setting)
     }
 
-    /// The workload file that gives the plan without the edits.
-    pub fn text(&self) -> String {
-        yaml::write(&self.tree)
+    /// The workload file that gives the plan without the edits. It has no secrets, and `logins` learns what stands in their place.
+    pub fn text(&self, logins: &mut Logins) -> String {
+        yaml::write(&printed::without_secrets(
+            &self.tree,
+            self.has_target_option,
+            logins,
+        ))
     }
 }

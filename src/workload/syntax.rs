@@ -621,7 +621,8 @@ settings! {
         /// What each reply should be, such as `1`, `OK`, `"<= 100"` or `"!= nil"`. The metric `checks` is the share that passed. Of an
         /// array, the first element is checked. If `send` has several commands, name one, as in `"ZCARD <= 100"`.
         check: CheckText;
-        /// Whether the report counts the replies by value. The results then contain the first 64 bytes of up to 32 replies.
+        /// Whether the report counts the replies by value. The results then contain the first 64 bytes of up to 32 replies, or only
+        /// their sizes if they can hold data of another application.
         count_replies: bool = false;
         /// The number of keys that `{keys}` and `{pairs}` stand for in the command.
         keys: Count = 10, in 1..=limits::KEYS_PER_REQUEST;

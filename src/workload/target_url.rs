@@ -1,7 +1,7 @@
 //! Parses targets that are written as a text: `embedded`, `embedded-cluster`, `spawn:PROGRAM`,
 //! `redis://[user:password@]host[:port][/database]`, `rediss://…[?ca=FILE]` for TLS, and
 //! `unix://[user:password@]/path[?db=database]`. As in client libraries, `valkey://`, `valkeys://` and `host:port` work too, and the
-//! query can also give `username`, `password`, `db` and `protocol`. Lists of servers, Sentinels and memcached are read by [`Listed`].
+//! query can also give `username`, `password`, `password_env`, `db` and `protocol`. Lists of servers, Sentinels and memcached are read by [`Listed`].
 
 use std::path::{Path, PathBuf};
 
@@ -12,8 +12,8 @@ use super::json_schema::{Definitions, join};
 use super::problem::ProblemList;
 use super::quantity::scalar;
 use cachebench_model::plan::{
-    Address, Authority, ClockKind, Endpoint, Identity, Listed, Protocol, Target, Tls, TlsSettings,
-    Verification,
+    Address, Authority, ClockKind, Endpoint, Identity, Listed, Protocol, Servers, Target, Tls,
+    TlsSettings, Verification,
 };
 use cachebench_support::url::{self, TORN_PASSWORD, Url, decoded, decoded_or_literal};
 use cachebench_support::words;
@@ -26,6 +26,10 @@ pub(super) const MASTERS: u32 = 3;
 
 /// The default number of replicas of each master in a cluster of embedded servers.
 pub(super) const REPLICAS: u32 = 0;
+
+/// The settings that name the environment variable with a password.
+pub(super) const PASSWORD_ENV: &str = "password_env";
+pub(super) const SENTINEL_PASSWORD_ENV: &str = "sentinel_password_env";
 
 /// The forms in which a target can be written, for error messages.
 const KNOWN: [&str; 8] = [
@@ -144,7 +148,7 @@ pub fn scheme_with_tls(written: &str) -> Option<&'static str> {
     }
 }
 
-fn split(text: &str) -> Option<Url<'_>> {
+pub(super) fn split(text: &str) -> Option<Url<'_>> {
     if url::is_bare(text) {
         return Some(Url::with_scheme("redis", text));
     }
@@ -218,7 +222,37 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
         ..servers
     };
     apply_query(&url, &mut endpoint)?;
+    check_variable(PASSWORD_ENV, &endpoint.password_env, &endpoint.password)?;
+    if let Servers::Sentinel(sentinels) = &endpoint.deployment.servers {
+        check_variable(
+            SENTINEL_PASSWORD_ENV,
+            &sentinels.password_env,
+            &sentinels.password,
+        )?;
+    }
     Ok(endpoint)
+}
+
+pub(super) fn is_variable_name(name: &str) -> bool {
+    let is_letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+    name.starts_with(|first: char| !first.is_ascii_digit()) && name.chars().all(is_letter)
+}
+
+/// The message does not show the name, which may be the password itself.
+fn check_variable(setting: &str, name: &str, password: &str) -> Result<(), String> {
+    if name.is_empty() {
+        Ok(())
+    } else if !is_variable_name(name) {
+        Err(format!(
+            "`{setting}` takes the name of an environment variable; write one such as CACHE_PASSWORD"
+        ))
+    } else if !password.is_empty() {
+        Err(format!(
+            "the address contains a password although `{setting}` names another one; remove one of them"
+        ))
+    } else {
+        Ok(())
+    }
 }
 
 /// Applies the settings in an address, such as `db=3&ca=ca.crt`. Those for TLS have the names of the settings in `tls` of a
@@ -241,6 +275,7 @@ fn apply_query(url: &Url<'_>, endpoint: &mut Endpoint) -> Result<(), String> {
             "username" | "user" if url.user.is_empty() => endpoint.user = value,
             "password" if url.password.is_empty() => endpoint.password = value,
             "username" | "user" | "password" => {}
+            PASSWORD_ENV => endpoint.password_env = value,
             "ca" | "ssl_ca_certs" if has_tls => settings.authority = Authority::File(value.into()),
             "certificate" | "ssl_certfile" if has_tls => certificate = Some(value.into()),
             "key" | "ssl_keyfile" if has_tls => key = Some(value.into()),

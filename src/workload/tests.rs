@@ -217,3 +217,30 @@ fn the_minimum_duration_is_the_sum_of_phases_with_a_fixed_time() {
     let plan = parse(yaml).unwrap();
     assert_eq!(plan.min_duration(), std::time::Duration::from_secs(5));
 }
+
+#[test]
+fn only_commands_that_stay_in_the_keys_of_the_run_have_public_replies() {
+    let external = "{ endpoint: { url: 'redis://a', allow: [scripts] } }";
+    for (target, existing, command, expected) in [
+        (external, false, "GET {key}", false),
+        (external, false, "PING", false),
+        (external, true, "GET {key}", true),
+        (external, false, "RANDOMKEY", true),
+        (external, false, "SORT_RO {key} GET user:*", true),
+        (external, false, "EVAL_RO return(1) 1 {key}", true),
+        ("embedded", false, "EVAL_RO return(1) 1 {key}", false),
+        (
+            "{ embedded: { dbfilename: a.rdb } }",
+            false,
+            "GET {key}",
+            true,
+        ),
+        ("'spawn:server --replicaof a 1'", false, "GET {key}", true),
+    ] {
+        let text = format!(
+            "target: {target}\nkeys: {{ count: 5, existing: {existing} }}\nphases: [read: {{ operations: '{command}' }}]"
+        );
+        let plan = crate::parse(&text).unwrap();
+        assert_eq!(plan.may_read_others_data(), expected, "{text}");
+    }
+}

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::eviction::{self, directive};
 use super::{commands, ttl};
-use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::GeneratedValuesExt as _;
+use cachebench_model::command_table::Command;
 use cachebench_model::plan::Expectation;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{
@@ -13,7 +14,6 @@ use cachebench_model::plan::{
     SizeDistribution, Target, TraceFormat, Values, Variant,
 };
 use cachebench_model::{Family, PolicyKind};
-use cachebench_model::{GeneratedValuesExt as _, OperationExt as _};
 use cachebench_support::words;
 
 const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
@@ -25,7 +25,6 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
             nothing_is_evicted(own),
             latency_of_a_closed_loop(own),
             keys_blocks_others(own),
-            stores_others_values(own),
         ]
     });
     distinct(
@@ -58,26 +57,6 @@ fn of_one(plan: &Plan) -> Vec<String> {
     });
     let written = plan.ignored_settings.iter().chain(&plan.warnings).cloned();
     written.chain(unknown).chain(advice).collect()
-}
-
-fn stores_others_values(plan: &Plan) -> Option<String> {
-    let has_their_keys = plan.existing_keys.is_some() || snapshots(plan).next().is_some();
-    let reads_others = |operation: &Operation| {
-        // On an external server, only the keys that a command names get our prefix.
-        let is_script =
-            Command::named(operation.command()).is_some_and(|command| command.has(Flag::Scripting));
-        has_their_keys
-            || plan.target.is_external() && (is_script || operation.key_indices().is_none())
-    };
-    let (operation, _) = plan
-        .loads()
-        .flat_map(|load| load.operations.iter().zip(&load.options.commands))
-        .find(|(operation, options)| options.handling.counts_replies && reads_others(operation))?;
-    Some(format!(
-        "the results can contain values of other applications, because `{}` has `count_replies` and may read data that cachebench did not \
-         write; before you share or commit results, replace `count_replies` with a `check`, which stores only counts",
-        operation.name
-    ))
 }
 
 fn keys_blocks_others(plan: &Plan) -> Option<String> {
@@ -290,20 +269,5 @@ mod tests {
             "capacity: { bytes: 64mb }, values: { fixed: 10kb }"
         ));
         assert!(!warns("twitter", "capacity: { bytes: 64mb }"));
-    }
-
-    #[test]
-    fn counting_the_values_of_others_is_told() {
-        for (existing, setting, is_told) in [
-            (true, "count_replies: true", true),
-            (true, "check: 1", false),
-            (false, "count_replies: true", false),
-        ] {
-            let yaml = format!(
-                "keys: {{ count: 5, existing: {existing} }}\nphases: [ read: {{ operations: {{ get: {{ {setting} }} }} }} ]"
-            );
-            let warning = stores_others_values(&crate::parse(&yaml).unwrap());
-            assert_eq!(warning.is_some(), is_told, "{yaml}");
-        }
     }
 }

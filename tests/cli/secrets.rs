@@ -347,6 +347,8 @@ fn the_texts_of_files_are_only_text() {
     }
     fs::write(file, recording.to_string()).unwrap();
     assert_harmless(&printed(&place, "report out", 0));
+    let page = place.text("out/report.html");
+    assert!(page.contains("forged") && !page.contains(['\x1b', '\x07', '\r']));
     fs::write(
         place.workload(),
         format!("{PHASES}{}: 1\n", Value::from(MISCHIEF)),
@@ -377,6 +379,88 @@ fn a_check_stores_counts_and_no_values() {
         0,
     );
     assert!(text.contains("1 expected and 2 other replies") && !text.contains("rosebud"));
+}
+
+#[test]
+fn results_have_no_value_and_no_name_of_another_application() {
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    server.ask::<()>("MSET session:rosebud rosebud other rosebud-1");
+    let found = "{ existing: { match: 'session:*' }, count: 1 }";
+    for (keys, command, expected) in [
+        (found, "GET {key}", "“(7 B)” once"),
+        (found, "STRLEN {key}", "“7” once"),
+        (found, "OBJECT {key}", "ERR"),
+        ("1", "KEYS session:*", "“(15 B)” once"),
+        (
+            "1",
+            "EVAL_RO return{{ok=redis.call(ARGV[1],ARGV[2])}} 0 GET other",
+            "“(9 B)” once",
+        ),
+        (
+            "1",
+            "EVAL_RO return{{err=redis.call(ARGV[1],ARGV[2])..ARGV[3]}} 0 GET other ' x'",
+            "(error)",
+        ),
+        (
+            "1",
+            "EVAL_RO error(redis.call(ARGV[1],ARGV[2])) 0 GET other",
+            "a script can quote",
+        ),
+    ] {
+        let place = Place::with(&format!(
+            "keys: {keys}\nphases: [mix: {{ count: 1, operations: {{ look: {{ send: \"{command}\", count_replies: true }} }} }}]"
+        ));
+        let line = format!(
+            "run workload.yaml --out out --allow scripts --target {}",
+            server.url()
+        );
+        let text = published(&place, &line, 0);
+        assert!(
+            text.contains(expected) && !text.contains("rosebud"),
+            "{command}: {text}"
+        );
+    }
+}
+
+#[test]
+fn a_printed_workload_runs_with_the_variables_that_it_names() {
+    // The second password is a word of the workload, and the port of its own address.
+    let servers = [0, 1].map(|_| Server::start(Kind::Cachebench, &[]).unwrap());
+    let passwords = ["Hush'},#1".to_owned(), servers[1].port.to_string()];
+    let mut urls = Vec::new();
+    for (server, password) in servers.iter().zip(&passwords) {
+        let mut protect = redis::cmd("CONFIG");
+        protect.arg(&["SET", "requirepass", password]);
+        protect.exec(&mut server.connect()).unwrap();
+        urls.push(format!("redis://:{password}@127.0.0.1:{}", server.port));
+    }
+    let [first, second] = [&urls[0], &urls[1]];
+    let place = Place::with(PHASES);
+    for line in [
+        format!("bench {first} {second} -t set -n 1 -c 1"),
+        format!("run workload.yaml --target {first} --target {second}"),
+    ] {
+        let workload = place
+            .must_end(0, &format!("{line} --print-workload"))
+            .stdout;
+        assert!(
+            !workload.contains("Hush") && !workload.contains("***"),
+            "{workload}"
+        );
+        fs::write(place.folder().join("printed.yaml"), &workload).unwrap();
+        let mut run = cachebench();
+        run.current_dir(place.folder());
+        run.args("run printed.yaml --repeat 1 --quiet --out out".split(' '));
+        for (server, password) in servers.iter().zip(&passwords) {
+            let ending = format!(
+                " must have the password of redis://127.0.0.1:{}.",
+                server.port
+            );
+            let note = workload.lines().find_map(|line| line.strip_suffix(&ending));
+            run.env(note.unwrap().rsplit(' ').next().unwrap(), password);
+        }
+        Ending::of(&mut run).must_be(0, &[]);
+    }
 }
 
 #[test]

@@ -286,14 +286,18 @@ fn a_printed_workload_has_no_password() {
     ));
     let printed = place.must_end(0, "run workload.yaml --print-workload");
     assert!(
-        printed.stdout.contains("redis://:***@a"),
+        printed
+            .stdout
+            .contains("{ url: 'redis://a', password_env: REDISCLI_AUTH }"),
         "{}",
         printed.stdout
     );
     let place = Place::with(&format!("{READS}\ntarget: redis://user:Hush1@a"));
     let printed = place.must_end(0, "gate workload.yaml --print-workload");
     assert!(
-        printed.stdout.contains("redis://user:***@a"),
+        printed
+            .stdout
+            .contains("{ url: 'redis://a?username=user', password_env: REDISCLI_AUTH }"),
         "{}",
         printed.stdout
     );

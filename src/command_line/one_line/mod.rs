@@ -4,7 +4,6 @@
 pub(super) mod bench;
 pub(super) mod memtier;
 pub(super) mod server;
-mod shown_address;
 mod template;
 mod totals;
 mod unsupported;
@@ -12,7 +11,6 @@ mod unsupported;
 use std::time::SystemTime;
 
 use server::Server;
-use shown_address::{Shown, Source};
 
 use super::exit_code::{self, Exit};
 use super::options::shared::{MetricsAddress, Out, PrintWorkload, TargetArgs};
@@ -35,6 +33,7 @@ use cachebench_targets as targets;
 use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::permission::prefix_of;
+use cachebench_workload::printed::{Logins, OtherPassword};
 use cachebench_workload::{Edit, Origin, Resolved};
 
 /// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
@@ -130,19 +129,20 @@ impl OwnArgs {
         given.unwrap_or(if self.is_search() { SEARCH_PIPELINE } else { 1 })
     }
 
-    fn source(&self) -> Source<'_> {
-        match (
-            self.servers.password.variable(),
-            self.servers.password.command(),
-        ) {
-            (Some(name), _) => Source::Variable(name),
-            (None, Some(_)) => Source::Command,
-            (None, None) => Source::None,
+    /// The password that replaces those in the addresses.
+    fn other_password(&self, server: &Server) -> OtherPassword {
+        match (self.servers.password.replacement(), &server.password) {
+            (OtherPassword::None, Some(typed)) => OtherPassword::Typed(typed.clone()),
+            (replacement, _) => replacement,
         }
     }
 
-    /// The text of the workload.
-    fn workload(&self, translation: &Translation) -> Result<String, BadInput> {
+    /// The text of the workload. With `logins`, it names the variables for its passwords.
+    fn workload(
+        &self,
+        translation: &Translation,
+        mut logins: Option<&mut Logins>,
+    ) -> Result<String, BadInput> {
         let servers = translation.servers();
         // Compared addresses get their TLS settings from `target`.
         let encrypted = servers.iter().find(|server| server.is_encrypted());
@@ -156,11 +156,21 @@ impl OwnArgs {
             }
             terminal::ignored(option, why);
         }
-        let setting =
-            |one: &Server| one.setting(&self.servers.allow, self.source(), server.url().is_some());
-        let targets = servers.iter().map(setting).collect::<Result<Vec<_>, _>>()?;
-        let is_comparison = targets.len() > 1;
+        let other = self.other_password(&translation.server);
         let is_external = server.url().is_some();
+        let mut setting = |one: &Server| {
+            one.setting(
+                &self.servers.allow,
+                &other,
+                is_external,
+                logins.as_deref_mut(),
+            )
+        };
+        let targets = servers
+            .iter()
+            .map(&mut setting)
+            .collect::<Result<Vec<_>, _>>()?;
+        let is_comparison = targets.len() > 1;
         if self.keep_keys && !is_external {
             let message = "--keep-keys needs a server that keeps running; start one, for example with `cachebench serve`, and give its address";
             return Err(BadInput(message.to_owned()));
@@ -200,8 +210,14 @@ impl OwnArgs {
         Ok(workload.text())
     }
 
-    /// Returns the workload with the options of cachebench. Only `with_passwords`, the compared addresses are as the user has typed them.
-    fn resolve(&self, translation: &Translation, with_passwords: bool) -> anyhow::Result<Resolved> {
+    /// Returns the workload with the options of cachebench. It is for printing if there are `logins`, and otherwise has the
+    /// addresses as the user has typed them.
+    fn resolve(
+        &self,
+        translation: &Translation,
+        logins: Option<&mut Logins>,
+    ) -> anyhow::Result<Resolved> {
+        let with_passwords = logins.is_none();
         let own = [
             ("target", "the server"),
             ("highest", "--highest-rate"),
@@ -211,7 +227,7 @@ impl OwnArgs {
         ];
         let source = source::Source::written(
             Origin::Tool,
-            self.workload(translation)?,
+            self.workload(translation, logins)?,
             [translation.options, &own].concat(),
         );
         let mut changes = source.changes(&self.options, false);
@@ -237,28 +253,14 @@ impl OwnArgs {
         source.resolve(&changes)
     }
 
-    /// Each credential that was left out gets a YAML comment, and a warning on stderr because stdout is often redirected.
-    fn print(&self, resolved: &Resolved, servers: &[Server]) -> anyhow::Result<()> {
-        let shown = |server: &Server| {
-            Some(Shown::of(
-                &server.url()?,
-                server.password.as_deref(),
-                self.source(),
-            ))
-        };
-        let mut missing: Vec<_> = servers
-            .iter()
-            .filter_map(shown)
-            .flat_map(|shown| shown.missing)
-            .collect();
-        missing.dedup();
-        terminal::warnings(&missing);
+    fn print(&self, translation: &Translation) -> anyhow::Result<()> {
+        let mut logins = Logins::default();
+        if translation.servers().iter().filter_map(Server::url).count() > 1 {
+            logins.expect_several_servers();
+        }
+        let resolved = self.resolve(translation, Some(&mut logins))?;
         workload::unused::warnings(&resolved.plan).for_each(terminal::warning);
-        let comments: Vec<String> = missing
-            .iter()
-            .map(|advice| format!("Note: {advice}."))
-            .collect();
-        source::print(resolved, &comments).map(drop)
+        source::print(&resolved, &[], logins).map(drop)
     }
 
     /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
@@ -268,12 +270,11 @@ impl OwnArgs {
                 "only the last --target counts; to compare two servers, write `cachebench bench A B`",
             );
         }
-        let resolved = self.resolve(translation, !*self.print_workload)?;
         if *self.print_workload {
-            self.print(&resolved, &translation.servers())?;
+            self.print(translation)?;
             return Ok(None);
         }
-        let mut plan = resolved.plan;
+        let mut plan = self.resolve(translation, None)?.plan;
         if plan.own_plans().iter().all(|own| own.target.is_external()) {
             cachebench_support::system::decline_huge_pages();
         }
@@ -281,7 +282,9 @@ impl OwnArgs {
             let Target::Endpoint(endpoint) = &mut own.target else {
                 return;
             };
-            endpoint.password_env.clear();
+            if translation.server.password.is_some() {
+                endpoint.password_env.clear();
+            }
             self.servers.password.apply(endpoint);
             if let Some(password) = &translation.server.password {
                 mask::remember(password);

@@ -1,7 +1,5 @@
 //! The server of a command line, as the `target` of a workload. Its password stays out of the workload's text.
 
-use super::shown_address::{Shown, Source};
-use crate::command_line::options::password;
 use cachebench_model::plan::Tls;
 use std::path::PathBuf;
 
@@ -11,6 +9,7 @@ use cachebench_support::input::BadInput;
 use cachebench_support::url::{Url, decoded_or_literal, host_and_port};
 use cachebench_support::yaml_text::{Map, Yaml};
 use cachebench_workload as workload;
+use cachebench_workload::printed::{Logins, OtherPassword, PublicAddress};
 use cachebench_workload::target_url::scheme_with_tls;
 
 /// The characters that are encoded in the name of a user and in a path.
@@ -157,6 +156,7 @@ impl Server {
     }
 
     /// The setting `target` of the workload. If the command line `has_external` servers, passwords, TLS and permissions are for those.
+    /// Only with `logins` does it name a variable for the password.
     ///
     /// # Errors
     ///
@@ -164,26 +164,29 @@ impl Server {
     pub(super) fn setting(
         &self,
         allow: &[String],
-        source: Source<'_>,
+        other: &OtherPassword,
         has_external: bool,
+        logins: Option<&mut Logins>,
     ) -> Result<Yaml, BadInput> {
         let Some(url) = self.url() else {
             let has_login = self.user.is_some()
                 || self.password.is_some()
-                || matches!(source, Source::Variable(_));
+                || matches!(other, OtherPassword::Variable { .. });
             return self.started(!has_external && (has_login || self.tls.tls || !allow.is_empty()));
         };
         // Only in a valid address is it certain where a password ends.
         workload::endpoint(&url).map_err(BadInput)?;
-        let shown = Shown::of(&url, self.password.as_deref(), source);
-        let variable = match source {
-            Source::Variable(name) => Some(name),
-            Source::Command => None,
-            Source::None => shown.has_password.then_some(password::FALLBACK),
+        let address = match logins {
+            Some(logins) => logins.take_out(&url, other),
+            // In a run, the other server would inherit the variable.
+            None => PublicAddress {
+                variable: None,
+                ..Logins::default().take_out(&url, other)
+            },
         };
         let allow: Vec<String> = allow.to_vec();
-        let endpoint = Map::of("url", shown.url)
-            .maybe("password_env", variable)
+        let endpoint = Map::of("url", address.url)
+            .maybe("password_env", address.variable)
             .maybe(
                 "tls",
                 self.tls_settings().if_any().filter(|_| self.is_encrypted()),
@@ -297,7 +300,9 @@ mod tests {
             "redis://u:p@w/x tail@h",
             "redis+sentinel://h/m?sentinel_password=p&tail",
         ] {
-            let BadInput(message) = at(torn).setting(&[], Source::None, true).unwrap_err();
+            let BadInput(message) = at(torn)
+                .setting(&[], &OtherPassword::None, true, None)
+                .unwrap_err();
             assert!(!message.contains("tail"), "{message}");
         }
     }

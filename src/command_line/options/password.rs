@@ -8,15 +8,14 @@ use std::time::Duration;
 use super::password_command::PasswordCommand;
 use crate::command_line::run::provenance::variable;
 use cachebench_application::origin;
-use cachebench_model::plan::{Database, Endpoint, Plan, Target, Timeouts};
+use cachebench_model::plan::{Database, Endpoint, Plan, Servers, Target, Timeouts};
 use cachebench_support::input::BadInput;
 use cachebench_support::mask;
 use cachebench_targets as targets;
 use cachebench_workload as workload;
+use cachebench_workload::printed::{OtherPassword, USUAL_VARIABLE};
 
-/// The environment variable with the password of servers for which no other is given, as in redis-cli.
-pub(crate) const FALLBACK: &str = "REDISCLI_AUTH";
-/// As in valkey-cli, this one comes first.
+/// The variable with the password of servers for which no other is given. As in valkey-cli, it comes before that of redis-cli.
 const VALKEY_FALLBACK: &str = "VALKEYCLI_AUTH";
 
 /// The options that take the name of a variable with a secret. With a `$` too many, they get the secret itself.
@@ -70,6 +69,18 @@ impl PasswordArgs {
         })
     }
 
+    /// The password with which these options replace that of an address.
+    pub(crate) fn replacement(&self) -> OtherPassword {
+        match self.variable() {
+            Some(name) => OtherPassword::Variable {
+                name: name.to_owned(),
+                value: std::env::var(name).unwrap_or_default(),
+            },
+            None if self.password_command.is_some() => OtherPassword::Command,
+            None => OtherPassword::None,
+        }
+    }
+
     /// Lets the password of `endpoint` come from these options, in place of any other.
     pub(crate) fn apply(&self, endpoint: &mut Endpoint) {
         if let Some(name) = self.variable() {
@@ -96,7 +107,7 @@ impl PasswordArgs {
 }
 
 fn fallback() -> Option<String> {
-    let password = variable(VALKEY_FALLBACK).or_else(|| variable(FALLBACK));
+    let password = variable(VALKEY_FALLBACK).or_else(|| variable(USUAL_VARIABLE));
     password.inspect(|password| mask::remember(password))
 }
 
@@ -184,6 +195,12 @@ fn fill_one(plan: &mut Plan) -> anyhow::Result<()> {
 ///
 /// [`BadInput`] when the variable is not set.
 pub(crate) fn fill_endpoint(endpoint: &mut Endpoint, timeouts: &Timeouts) -> anyhow::Result<()> {
+    if let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers
+        && !sentinels.password_env.is_empty()
+    {
+        sentinels.password = read(&sentinels.password_env, "Sentinels")?;
+        mask::remember(&sentinels.password);
+    }
     if let Some(command) = COMMAND
         .get()
         .filter(|_| endpoint.password_env == FROM_COMMAND)

@@ -23,6 +23,7 @@ use cachebench_support::shell;
 use cachebench_support::words;
 use cachebench_traces::trace::decompressed;
 use cachebench_workload as workload;
+use cachebench_workload::printed::Logins;
 use cachebench_workload::{POLICIES, Resolved, Setting};
 
 #[derive(Debug, clap::Args)]
@@ -146,7 +147,11 @@ impl SourceArgs {
             self.options.words(self.for_plan()),
             options::words("--ttl", &ttls)
         );
-        source::print(&resolved, &[vec![command], assumptions].concat())
+        source::print(
+            &resolved,
+            &[vec![command], assumptions].concat(),
+            Logins::default(),
+        )
     }
 
     fn workload_file(&self) -> Option<&PathBuf> {

@@ -54,6 +54,7 @@ use cachebench_support::input::BadInput;
 use cachebench_support::words;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_verdicts::verdict::Ending;
+use cachebench_workload::printed::Logins;
 use cachebench_workload::simulated_policy::name_on_servers;
 use cachebench_workload::{self as workload, Changes, Edit, Resolved, Setting, unused};
 
@@ -615,7 +616,11 @@ impl Arguments {
         let sample = self.sample.map(|share| share.to_string());
         let sample = options::words("--sample", sample.as_slice());
         let command = format!("cachebench simulate FILE{steady}{options}{objectives}{sample}");
-        source::print(resolved, &[&[command], comments].concat())
+        source::print(
+            resolved,
+            &[&[command], comments].concat(),
+            Logins::default(),
+        )
     }
 
     fn sizes(&self) -> Result<Vec<Size>, BadInput> {

@@ -17,13 +17,12 @@ use super::one_line::memtier::redis_test::{self, Translated};
 use super::options::Options;
 use super::{exit_code::Exit, terminal};
 use cachebench_model::limits;
-use cachebench_model::plan::Plan;
 use cachebench_planning::zipf_keys::{self, Today};
 use cachebench_runner::needs::{self, Work};
 use cachebench_support::input::{BadInput, read_text};
-use cachebench_support::mask;
 use cachebench_targets as targets;
 use cachebench_workload::examples::BuiltIn;
+use cachebench_workload::printed::Logins;
 use cachebench_workload::redis_test::RedisTest;
 use cachebench_workload::{self as workload, Changes, Origin, ProblemsExt as _, Resolved, Setting};
 use outside_files::OutsideFiles;
@@ -242,34 +241,22 @@ impl Source {
 }
 
 /// Prints the workload of `resolved` after `comments`. The first one is the command that runs it, if that needs more than the file.
-pub(super) fn print(resolved: &Resolved, comments: &[String]) -> anyhow::Result<Exit> {
-    resolved
-        .plan
-        .own_plans()
-        .iter()
-        .for_each(Plan::remember_passwords);
-    let typed = resolved.text();
-    let mut places = mask::in_file(&typed);
-    for place in &mut places {
-        // A quote that ends the whole value is no part of the password, and the file needs it.
-        place.end -= usize::from(
-            typed[place.clone()].matches('\'').count() % 2 == 1
-                && typed[..place.end].ends_with('\''),
-        );
-    }
-    let text = mask::result(&mask::at(&typed, &places)).into_owned();
-    let mut comments = comments.join("\n");
-    if text != typed || comments.contains(mask::MASK) {
-        let advice = "`***` stands for text that looks like a password; write it there again";
-        terminal::warning(advice);
-        comments += &format!("\nNote: {advice}.");
-    }
+pub(super) fn print(
+    resolved: &Resolved,
+    comments: &[String],
+    mut logins: Logins,
+) -> anyhow::Result<Exit> {
+    let text = resolved.text(&mut logins);
+    // The notes go to stderr too, because stdout is often redirected.
+    terminal::warnings(logins.notes());
+    let notes = logins.notes().iter().map(|note| format!("Note: {note}."));
+    let comments = Vec::from_iter(comments.iter().cloned().chain(notes)).join("\n");
     let comments: String = comments
         .trim()
         .lines()
         .map(|line| format!("# {line}\n"))
         .collect();
-    terminal::result(&format!("{comments}{text}"))?;
+    terminal::unmasked_result(&format!("{comments}{text}"))?;
     Ok(Exit::Done)
 }
 

@@ -11,6 +11,7 @@ use cachebench_planning::steady::auto_warm_up;
 use cachebench_support::input::BadInput;
 use cachebench_support::mask;
 use cachebench_traces::Traces;
+use cachebench_workload::printed::Logins;
 use cachebench_workload::trace_workload::Replaying;
 use cachebench_workload::{Changes, Edit, Origin, Resolved, Setting, unused};
 
@@ -89,15 +90,34 @@ impl WorkloadArgs {
         let (_, changes, resolved) = self.resolve(file, &self.servers.target, &[])?;
         unused::warnings(&resolved.plan).for_each(terminal::warning);
         let variable = self.servers.password.variable().map(str::to_owned);
+        let mut logins = Logins::default();
+        let target = changes.target.as_deref();
+        let target = target.map(|text| self.public_target(text, &mut logins));
         let mut command = "cachebench run FILE".to_owned();
-        command += &options::words("--target", &mask::arguments(changes.target.as_slice()));
+        command += &options::words("--target", target.as_slice());
         command += &options::words("--allow", &self.servers.allow);
         command += &options::words("--password-env", variable.as_slice());
         command += &options::words("--objective", objectives);
         if resolved.plan.searches().next().is_some() {
             command += &self.options.words(&[Setting::Clients]);
         }
-        super::print(&resolved, &[command])
+        super::print(&resolved, &[command], logins)
+    }
+
+    /// The value of `--target` without secrets.
+    fn public_target(&self, target: &str, logins: &mut Logins) -> String {
+        if let Some(line) = target.strip_prefix("spawn:") {
+            return format!("spawn:{}", mask::program_line(line));
+        }
+        if cachebench_workload::endpoint(target).is_err() {
+            return target.to_owned();
+        }
+        let password = &self.servers.password;
+        let address = logins.take_out(target, &password.replacement());
+        match password.variable() {
+            Some(_) => address.url,
+            None => address.text(),
+        }
     }
 
     pub(crate) fn has_one_target(&self) -> bool {

@@ -25,8 +25,13 @@ const WARNING: Style = AnsiColor::Yellow.on_default().bold();
 
 /// Prints a result and a newline to stdout. The error of a closed pipe is passed on, and `main` ignores it.
 pub(super) fn result(text: &str) -> io::Result<()> {
+    unmasked_result(&mask::result(text))
+}
+
+/// Like [`result`], for a text that was built without passwords. A mask could only damage it, where a password equals one of its words.
+pub(super) fn unmasked_result(text: &str) -> io::Result<()> {
     let mut out = anstream::stdout().lock();
-    writeln!(out, "{}", mask::for_terminal(&mask::result(text)))?;
+    writeln!(out, "{}", mask::for_terminal(text))?;
     out.flush()
 }
 

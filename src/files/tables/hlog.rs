@@ -14,6 +14,7 @@ use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
 use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition};
 use cachebench_model::stats::histograms::pool;
+use cachebench_support::mask;
 
 const NANOSECONDS_PER_MILLISECOND: f64 = 1e6;
 
@@ -67,7 +68,8 @@ fn header(recording: &Recording) -> IntervalLogWriterBuilder {
         .add_comment("[Histogram log format version 1.3]")
         .add_comment(&format!(
             "[{} by cachebench {}; nanoseconds]",
-            recording.plan.name, recording.cachebench
+            mask::one_line(&recording.plan.name),
+            mask::one_line(&recording.cachebench)
         ))
         .with_max_value_divisor(NANOSECONDS_PER_MILLISECOND);
     if let Ok(started) = recording.started_at.parse::<jiff::Timestamp>()
@@ -102,7 +104,10 @@ fn line<'a>(
     let tag = format!("{variant}/{}/{number}", phase.name);
     Line {
         // In an interval log, a comma ends the tag, and readers split lines at spaces.
-        tag: tag.replace([',', ' ', '\r', '\n'], "_"),
+        tag: tag.replace(
+            |letter| matches!(letter, ',' | ' ') || mask::controls(letter),
+            "_",
+        ),
         start_s: repetition.started_s + phase.started_s,
         phase,
     }

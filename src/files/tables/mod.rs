@@ -8,6 +8,7 @@ use crate::own_files::remove_stale;
 use crate::write::{WriteError, write_file};
 use cachebench_model::plan::SurvivalCsv;
 use cachebench_model::recording::records::Recording;
+use cachebench_support::mask;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::borrow::Cow;
@@ -18,8 +19,11 @@ const TIMELINE_FILE: &str = "timeline.csv";
 const LOST_WRITES_FILE: &str = "lost_writes.csv";
 
 /// Returns `text` as a field of a table, in quotes if it contains special characters. Where a spreadsheet would run the
-/// text as a formula, a `'` stands before it.
+/// text as a formula, a `'` stands before it. Control characters other than tabs and line feeds become escapes.
 pub fn field(text: &str) -> Cow<'_, str> {
+    if text.contains(|letter| mask::controls(letter) && !matches!(letter, '\t' | '\n')) {
+        return Cow::Owned(field(&mask::visible(text)).into_owned());
+    }
     let is_formula = matches!(
         text.trim_start().as_bytes(),
         [b'=' | b'+' | b'-' | b'@', ..]
@@ -128,6 +132,7 @@ mod tests {
     fn only_what_needs_quotes_gets_them() {
         assert_eq!(field("allkeys-lru"), "allkeys-lru");
         assert_eq!(field("a,b"), "\"a,b\"");
+        assert_eq!(field("a\x1b[2J\u{202e}"), r"a\u{1b}[2J\u{202e}");
         assert_eq!(field("say \"x\""), "\"say \"\"x\"\"\"");
     }
 }

@@ -56,8 +56,10 @@ pub(crate) struct OpenRequests {
     calls: VecDeque<u64>,
     /// The round of each pending command that may have to be sent again.
     rounds: VecDeque<Round>,
-    /// The value of the current reply, if it is counted.
+    /// The value of the current reply, if it is counted or checked.
     value: String,
+    /// What is counted in place of that value, if replies can hold data of other applications.
+    reduced_value: String,
     /// Follow-ups that wait until no keys are watched.
     waiting: VecDeque<Next>,
     /// Whether a request has sent WATCH, but not yet EXEC. Any other EXEC would end its watch, so no other request is sent.
@@ -494,11 +496,16 @@ impl Turn<'_> {
     }
 
     fn count_value(&mut self, link: Link, reply: Reply) {
+        let counted = if self.engine.tally.has_private_replies {
+            &self.open.reduced_value
+        } else {
+            &self.open.value
+        };
         let Some(replies) = self.engine.tally.replies(link.last) else {
             return;
         };
         if link.handling.counts_replies {
-            replies.count(&self.open.value, 1);
+            replies.count(counted, 1);
         }
         if let Some(check) = link
             .handling
@@ -557,9 +564,11 @@ impl Turn<'_> {
                 return Ok(None);
             };
             self.open.value.clear();
-            self.open
-                .value
-                .push_str(str::from_utf8(value).unwrap_or("(binary)"));
+            self.open.value.push_str(value.text());
+            if self.engine.tally.has_private_replies {
+                self.open.reduced_value.clear();
+                value.write_reduced(&mut self.open.reduced_value);
+            }
         }
         let is_exec = link.command == Some(TransactionCommand::Exec) && self.open.queued.is_some();
         if !is_exec && link.calls.is_none() {

@@ -132,4 +132,7 @@ pub struct Sentinels {
     /// The password of the Sentinels. If it is empty, a Sentinel that needs one gets that of the master.
     #[serde(skip)]
     pub password: String,
+    /// The environment variable with that password, or an empty text.
+    #[serde(skip)]
+    pub password_env: String,
 }

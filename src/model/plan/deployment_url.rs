@@ -69,7 +69,10 @@ impl Listed {
     pub fn has_setting(&self, name: &str) -> bool {
         match (name, &self.deployment.servers) {
             ("hashing" | "hash", Servers::Sharded(_))
-            | ("sentinel_username" | "sentinel_password", Servers::Sentinel(_)) => true,
+            | (
+                "sentinel_username" | "sentinel_password" | "sentinel_password_env",
+                Servers::Sentinel(_),
+            ) => true,
             ("protocol", _) => self.deployment.wire.is_memcached(),
             _ => false,
         }
@@ -239,6 +242,7 @@ fn sentinels(url: &Url<'_>, name: &str) -> Result<Sentinels, String> {
         name: decoded(name)?,
         user: decoded(setting(url, "sentinel_username").unwrap_or_default())?,
         password: decoded_or_literal(setting(url, "sentinel_password").unwrap_or_default()),
+        password_env: decoded(setting(url, "sentinel_password_env").unwrap_or_default())?,
     })
 }
 

@@ -10,6 +10,11 @@ use cachebench_support::mask;
 /// The commands whose arguments can be passwords. In others, a word such as `token` is the name of a key or field.
 const WITH_PASSWORDS: [&str; 6] = ["ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE", "SENTINEL"];
 
+/// Whether an argument of `command` can be a password.
+pub fn may_have_passwords(command: &str) -> bool {
+    WITH_PASSWORDS.contains(&command.to_ascii_uppercase().as_str())
+}
+
 impl Plan {
     /// Has the passwords of the plan masked in all messages from now on.
     pub fn remember_passwords(&self) {
@@ -35,7 +40,7 @@ impl Plan {
 
 /// The constant text in each argument of a command that can contain passwords, and nothing for other commands.
 fn words_with_passwords(operation: &Operation) -> Vec<String> {
-    if !WITH_PASSWORDS.contains(&operation.command().to_ascii_uppercase().as_str()) {
+    if !may_have_passwords(operation.command()) {
         return Vec::new();
     }
     let text = |word: &Argument| {
@@ -81,6 +86,7 @@ pub(super) fn mask_target(target: &mut Target) {
         && let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers
     {
         sentinels.password.clear();
+        sentinels.password_env.clear();
     }
 }
 

@@ -25,6 +25,7 @@ mod memcached_request;
 pub mod metric;
 pub mod modes;
 pub(crate) mod operation;
+mod others_data;
 pub mod outside_files;
 mod phase_options;
 pub(crate) mod question;
@@ -77,7 +78,7 @@ pub use load::{
     FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
-pub use masked::{hide_scripts, texts_mut};
+pub use masked::{hide_scripts, may_have_passwords, texts_mut};
 pub use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;
 pub use metric::{Better, Measure, Metric, Unit};

@@ -57,7 +57,7 @@ impl SpawnCommand {
         self.args = mask::program_arguments(&self.args);
         for (name, value) in &mut self.env {
             // A checksum would help to guess a weak password.
-            if !mask::names_secret(name) && !mask::directive(name, value).contains(mask::MASK) {
+            if !mask::is_secret_variable(name, value) {
                 let checksum = xxhash_rust::xxh3::xxh3_64(value.as_bytes()) as u16;
                 self.env_checksums.entry(name.clone()).or_insert(checksum);
             }

@@ -46,7 +46,8 @@ pub(crate) fn render(document: &Document) -> String {
             }
         }
     };
-    page.into_string()
+    // maud escapes markup, but no characters that control a terminal or turn the text around.
+    cachebench_support::mask::visible(&page.into_string())
 }
 
 /// Inserts HTML without escaping it. Pass only the page's own CSS or JavaScript, or a part of a plot, whose text is already escaped.

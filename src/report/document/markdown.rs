@@ -295,7 +295,7 @@ fn text(text: &Text) -> String {
 fn fits_backticks(code: &str) -> bool {
     let mut after_brackets = code.split('<').skip(1);
     let has_tag = after_brackets.any(|rest| !rest.starts_with([' ', '=']));
-    !has_tag && !code.contains(['`', '|']) && !code.contains(char::is_control)
+    !has_tag && !code.contains(['`', '|']) && !code.contains(mask::controls)
 }
 
 /// Escapes Markdown and HTML, the separator of table columns, and addresses that would become links.
@@ -314,7 +314,7 @@ fn escaped(text: &str) -> String {
             '>' => safe.push_str("&gt;"),
             '&' => safe.push_str("&amp;"),
             markup if is_markup => safe.extend(['\\', markup]),
-            control if control.is_control() => safe.push(' '),
+            control if mask::controls(control) => safe.push(' '),
             other => safe.push(other),
         }
     }

@@ -186,6 +186,6 @@ fn write_case(out: &mut Out, case: &Case) -> io::Result<()> {
 
 /// Removes control characters from a text, because XML does not allow them even when they are escaped.
 fn printable(text: &str) -> String {
-    let is_allowed = |letter: &char| !letter.is_control() || matches!(letter, '\n' | '\t');
+    let is_allowed = |letter: &char| !mask::controls(*letter) || matches!(letter, '\n' | '\t');
     text.chars().filter(is_allowed).collect()
 }

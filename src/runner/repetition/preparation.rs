@@ -1,6 +1,7 @@
 //! Checks that a phase has left the data that the later ones need.
 
 use super::state::RepetitionState;
+use crate::shown_errors;
 use cachebench_model::plan::{Phase, Plan};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::warning::Warning;
@@ -22,6 +23,7 @@ pub(super) fn count_keys(plan: &Plan, server: &mut RunningTarget) -> Option<u64>
 }
 
 fn failure_of(
+    plan: &Plan,
     phase: &Phase,
     record: &PhaseRecord,
     first_refusal: Option<(usize, String)>,
@@ -35,7 +37,7 @@ fn failure_of(
                 .map_or("", |operation| operation.command());
             (
                 format!("command {} ({})", index + 1, name.to_uppercase()),
-                error,
+                shown_errors::text(&error, plan),
             )
         }
         None => ("a command".to_owned(), kind.clone()),
@@ -59,7 +61,7 @@ pub(super) fn check(
         let preparation = phase.options().preparation;
         let first_refusal = state.first_refusals.remove(&index);
         let record = state.repetition.phases.get(index);
-        let failure = record.and_then(|record| failure_of(phase, record, first_refusal));
+        let failure = record.and_then(|record| failure_of(plan, phase, record, first_refusal));
         if preparation.is_setup
             && let Some(why) = failure
         {

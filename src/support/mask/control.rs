@@ -11,7 +11,7 @@ const STYLES: [&str; 6] = [
 const COMMANDS: [&str; 3] = ["##", "##vso", "##teamcity"];
 
 /// Whether a character is a control character, separates lines, or changes the direction of the text after it.
-fn controls(letter: char) -> bool {
+pub fn controls(letter: char) -> bool {
     letter.is_control() || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
@@ -25,6 +25,13 @@ pub fn one_line(text: &str) -> String {
         }
     }
     safe
+}
+
+/// Like [`one_line`], for a text that keeps its line breaks, such as a page or a field of a table.
+pub fn visible(text: &str) -> String {
+    let lines = text.split('\n');
+    let lines = lines.map(|line| one_line(line.strip_suffix('\r').unwrap_or(line)));
+    Vec::from_iter(lines).join("\n")
 }
 
 /// A message that may quote several lines, such as the log of a server. They are indented, so that none can pass for a

@@ -196,7 +196,11 @@ fn holds_no_variable(name: &str, after: &str) -> bool {
     let after = after.strip_prefix(['"', '\'']).unwrap_or(after);
     name.ends_with("password_env")
         && after.strip_prefix([':', '=']).is_some_and(|value| {
-            let value = value.split_whitespace().next().unwrap_or_default();
+            let value = value
+                .trim_start()
+                .split([' ', '\t', '&'])
+                .next()
+                .unwrap_or_default();
             !is_variable(value.trim_matches(['"', '\'', ',', '}', ']']))
         })
 }

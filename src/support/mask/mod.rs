@@ -3,24 +3,26 @@
 //!
 //! Passwords are found by their place in what users write ([`find`]), and the program [`remember`]s them. So its own
 //! sentences, which show forms such as `redis://USER:PASSWORD@HOST`, stay as they are, and a password is also masked
-//! where a server repeats it in an error. `cli::terminal` sends all text through this module, and a recording passes
-//! through it when it is made or read.
+//! where a server repeats it in an error. Messages and results pass through this module, and so does a recording when it is made or
+//! read. A printed workload does not: [`values`] cleans its single values before they are written.
 
 mod control;
 mod find;
 mod ids;
 mod spawned;
+mod values;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Mutex;
 
-pub use control::{for_terminal, in_json, lines, one_line};
+pub use control::{controls, for_terminal, in_json, lines, one_line, visible};
 pub use find::in_file;
 use find::{in_argument, is_secret};
 pub use ids::{ids_in, key_name};
-pub use spawned::{assignment, names_secret};
+pub use spawned::{assignment, is_secret_variable};
+pub use values::{command_line, program_line, program_words, urls};
 
 use crate::threads::locked;
 use crate::url;

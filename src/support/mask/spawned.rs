@@ -8,12 +8,17 @@ use super::find::{is_secret, merged, offset};
 const SECRET_WORDS: [&str; 6] = ["key", "header", "license", "licence", "credential", "dsn"];
 
 /// Whether the name of an option or a variable says that its value is a secret.
-pub fn names_secret(name: &str) -> bool {
+fn names_secret(name: &str) -> bool {
     let lower = name.to_ascii_lowercase();
     let stem = lower.trim_end_matches("-id").trim_end_matches('s');
     is_secret(name)
         || lower.contains("secret")
         || SECRET_WORDS.iter().any(|word| stem.ends_with(word))
+}
+
+/// Whether a variable is named like a secret, or has a password in its value.
+pub fn is_secret_variable(name: &str, value: &str) -> bool {
+    names_secret(name) || super::directive(name, value).contains(super::MASK)
 }
 
 /// The name and the value of a word such as `LOG_LEVEL=warn`.
@@ -87,7 +92,7 @@ fn in_word(before: &str, word: &str) -> Vec<Range<usize>> {
 }
 
 /// Splits at the spaces outside of quotes. Unlike a parser, it keeps the places, and accepts an open quote and the commas of a list.
-fn shell_words(line: &str) -> impl Iterator<Item = &str> {
+pub(super) fn shell_words(line: &str) -> impl Iterator<Item = &str> {
     let mut quote = None;
     let mut is_escaped = false;
     let words = line.split(move |letter: char| {

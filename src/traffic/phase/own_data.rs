@@ -18,6 +18,8 @@ pub struct OwnData {
     pub files: Vec<(Range<u64>, Texts)>,
     /// Whether the keys were written by others, so that nothing is known about their values.
     pub is_of_others: bool,
+    /// Whether replies can hold data of other applications.
+    pub has_private_replies: bool,
 }
 
 impl OwnData {
@@ -36,6 +38,7 @@ impl OwnData {
                 .collect::<Result<_, String>>()?,
             rising: plan.value_options.rising.clone(),
             is_of_others: plan.reads_existing_keys(),
+            has_private_replies: plan.may_read_others_data(),
         }))
     }
 
@@ -48,6 +51,7 @@ impl OwnData {
             names: self.names.clone(),
             new_each_write: values.new_each_write,
             is_of_others: self.is_of_others,
+            has_private_replies: self.has_private_replies,
             ..Self::default()
         })
     }

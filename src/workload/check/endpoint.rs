@@ -7,6 +7,7 @@ use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::syntax::{Endpoint, Permission, TlsSettings};
+use crate::target_url;
 use cachebench_model::plan::{self, Address, Authority, Identity, Tls, Verification};
 
 /// Converts the settings of an `endpoint` target to the form of the plan. The result is none if the server's URL is
@@ -59,7 +60,8 @@ pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint, ori
         written.cluster && !matches!(option.deployment.servers, plan::Servers::Sentinel(_));
     option.protocol = written.protocol;
     option.client_name.clone_from(&written.client_name);
-    if option.password.is_empty() && !written.password_env.is_empty() {
+    let has_own_password = !option.password.is_empty() || !option.password_env.is_empty();
+    if !has_own_password && !written.password_env.is_empty() {
         option.password_env.clone_from(&written.password_env);
         if option.user.is_empty() {
             option.user.clone_from(&written.user);
@@ -95,14 +97,10 @@ impl Permission {
 }
 
 fn check_password(endpoint: &plan::Endpoint, name: &str, span: Span, cx: &Context<'_>) {
-    let is_letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-    if name.is_empty()
-        || name.starts_with(|first: char| first.is_ascii_digit())
-        || !name.chars().all(is_letter)
-    {
+    if !target_url::is_variable_name(name) {
         cx.report(span, "`password_env` takes the name of an environment variable; write one such as CACHE_PASSWORD");
     }
-    if !endpoint.password.is_empty() {
+    if !endpoint.password.is_empty() || !endpoint.password_env.is_empty() {
         let message = "`url` contains a password although `password_env` names another one; remove the password from `url`, or \
             remove `password_env`";
         cx.report(span, message);

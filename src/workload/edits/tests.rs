@@ -67,7 +67,7 @@ fn an_option_gives_the_plan_of_the_file_with_that_setting() {
         );
         assert_eq!(
             edited.plan,
-            parse(&edited.text()).unwrap(),
+            parse(&edited.text(&mut Default::default())).unwrap(),
             "the printed workload of {setting:?}"
         );
     }
@@ -82,7 +82,10 @@ fn lists_are_compared_in_the_order_of_their_settings() {
     ];
     let edited = resolved(Origin::File, MIX, &options).unwrap();
     assert_eq!(labels(&edited.plan)[2], "zipf 0.8 / hz 10 / clients 1");
-    assert_eq!(edited.plan, parse(&edited.text()).unwrap());
+    assert_eq!(
+        edited.plan,
+        parse(&edited.text(&mut Default::default())).unwrap()
+    );
 }
 
 #[test]

@@ -323,10 +323,6 @@ fn a_printed_workload_names_the_login_that_it_lacks() {
     let place = Place::with("");
     for (line, option) in [
         (
-            "bench redis+sentinel://a.invalid/m?sentinel_password=hush",
-            "`sentinel_password` with --target",
-        ),
-        (
             "bench redis://a.invalid --password-command hush",
             "--target, the --password-command",
         ),

@@ -319,10 +319,37 @@ fn server_error(body: &ErrorResponseBody) -> Failure {
     };
     // Field V is the severity in English. PgBouncer sends only field S, which a server translates.
     let is_fatal = |name| ["FATAL", "PANIC"].contains(&field(name).as_str());
+    let is_fatal = is_fatal(b'V') || is_fatal(b'S');
+    let code = field(b'C');
+    let mut message = field(b'M');
+    if !is_fatal {
+        message = without_row_data(&code, &message);
+    }
     Failure::Server {
-        code: field(b'C'),
-        message: field(b'M'),
-        is_fatal: is_fatal(b'V') || is_fatal(b'S'),
+        code,
+        message,
+        is_fatal,
+    }
+}
+
+/// The classes of SQLSTATE whose messages name only users, settings, the statement and the objects of the database.
+const CLASSES_WITHOUT_DATA: [&str; 17] = [
+    "08", "0A", "21", "23", "25", "26", "28", "34", "3D", "3F", "40", "42", "53", "54", "55", "57",
+    "58",
+];
+
+/// A failed conversion quotes the value of a row after its own words, and a function can raise any text.
+fn without_row_data(code: &str, message: &str) -> String {
+    let class = code.get(..2).unwrap_or_default();
+    if CLASSES_WITHOUT_DATA.contains(&class) {
+        return message.to_owned();
+    }
+    if class != "22" {
+        return "its text is only in the log of the server, because it can quote a row".to_owned();
+    }
+    match message.find(|letter: char| !letter.is_alphabetic() && letter != ' ') {
+        Some(end) => format!("{} …", message[..end].trim_end()),
+        None => message.to_owned(),
     }
 }
 
@@ -345,4 +372,21 @@ pub(super) fn invalid() -> Failure {
 /// The server and the address do not fit together. `why` contains the advice.
 pub(super) fn unsupported(why: impl Into<String>) -> Failure {
     Failure::Lost(io::Error::new(io::ErrorKind::Unsupported, why.into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_quotes_no_row() {
+        let cast = "invalid input syntax for type integer: \"ann@example.com\"";
+        assert_eq!(
+            without_row_data("22P02", cast),
+            "invalid input syntax for type integer …"
+        );
+        assert!(!without_row_data("P0001", "ann is overdrawn").contains("ann"));
+        let missing = "relation \"shop\" does not exist";
+        assert_eq!(without_row_data("42P01", missing), missing);
+    }
 }

@@ -25,6 +25,7 @@ use cachebench_files::own_files;
 use cachebench_model::plan::{Phase, Plan, Rate, Target};
 use cachebench_model::recording::records::Recording;
 use cachebench_targets::detect_cluster;
+use cachebench_workload::printed::Logins;
 use commands::Commands;
 use numbers::{Pattern, Percentiles, Requests, Sizes};
 
@@ -347,7 +348,9 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     let (translation, runs) = phases::translate(arguments)?;
     let (own, results) = (&arguments.own, &arguments.results);
     if results.show_config {
-        terminal::note(&own.resolve(&translation, false)?.text());
+        let mut logins = Logins::default();
+        let resolved = own.resolve(&translation, Some(&mut logins))?;
+        terminal::note(&resolved.text(&mut logins));
     }
     let has_rate_per_master = arguments.cluster_mode && arguments.load.rate_limiting.is_some();
     let Some(mut plan) = own.prepare(&translation, results.quiet)? else {
