@@ -389,7 +389,7 @@ fn results_have_no_value_and_no_name_of_another_application() {
     for (keys, command, expected) in [
         (found, "GET {key}", "“(7 B)” once"),
         (found, "STRLEN {key}", "“7” once"),
-        (found, "OBJECT {key}", "ERR"),
+        (found, "GETRANGE {key} a b", "not an integer"),
         ("1", "KEYS session:*", "“(15 B)” once"),
         (
             "1",

@@ -108,6 +108,22 @@ impl Translation {
 /// Returns the table of another tool for a recording, or nothing if the result of cachebench shall be printed.
 type Table<'a> = &'a dyn Fn(&Recording) -> anyhow::Result<Option<String>>;
 
+/// The server that becomes the workload's `target`. Compared addresses get their TLS settings from it.
+fn leading_server<'a>(servers: &'a [Server], first: &'a Server) -> Result<&'a Server, BadInput> {
+    let encrypted = servers.iter().find(|server| server.is_encrypted());
+    let server = encrypted
+        .or_else(|| servers.iter().find(|server| server.url().is_some()))
+        .unwrap_or(first);
+    if let (None, Some(option)) = (encrypted, server.option_of_tls()) {
+        let why = "it applies only to an encrypted connection; write the address with rediss://, or add --tls";
+        if server.url().is_some() {
+            return Err(BadInput(format!("{option}: {why}")));
+        }
+        terminal::ignored(option, why);
+    }
+    Ok(server)
+}
+
 impl OwnArgs {
     /// If --target is repeated, the last one counts, as with the options of redis-benchmark.
     fn target(&self) -> Option<String> {
@@ -144,18 +160,7 @@ impl OwnArgs {
         mut logins: Option<&mut Logins>,
     ) -> Result<String, BadInput> {
         let servers = translation.servers();
-        // Compared addresses get their TLS settings from `target`.
-        let encrypted = servers.iter().find(|server| server.is_encrypted());
-        let server = encrypted
-            .or_else(|| servers.iter().find(|server| server.url().is_some()))
-            .unwrap_or(&translation.server);
-        if let (None, Some(option)) = (encrypted, server.option_of_tls()) {
-            let why = "it applies only to an encrypted connection; write the address with rediss://, or add --tls";
-            if server.url().is_some() {
-                return Err(BadInput(format!("{option}: {why}")));
-            }
-            terminal::ignored(option, why);
-        }
+        let server = leading_server(&servers, &translation.server)?;
         let other = self.other_password(&translation.server);
         let is_external = server.url().is_some();
         let mut setting = |one: &Server| {

@@ -9,12 +9,12 @@ mod tests;
 
 pub use logins::{Logins, OtherPassword, PublicAddress, USUAL_VARIABLE};
 
-use crate::compared::name_of_entry;
+use crate::from_yaml::FromText as _;
 use crate::paths::{child, field, put};
 use crate::target_url::PASSWORD_ENV;
 use crate::yaml::{Content, Node};
 use cachebench_model::plan::compared::Dimension;
-use cachebench_model::plan::may_have_passwords;
+use cachebench_model::plan::{Endpoint, may_have_passwords};
 use cachebench_support::mask::{self, MASK};
 use cachebench_support::url::libpq;
 
@@ -39,7 +39,7 @@ pub(crate) fn without_secrets(tree: &Node, has_target_option: bool, logins: &mut
         let name = key.text().unwrap_or_default();
         if is_compared_target(key) {
             clean_target(values, "target", logins);
-        } else if name_of_entry(name, &[]).is_none() {
+        } else if is_directive(name, tree) {
             clean_directive(name, values);
         }
     }
@@ -60,7 +60,15 @@ pub(crate) fn without_secrets(tree: &Node, has_target_option: bool, logins: &mut
 }
 
 fn is_compared_target(key: &Node) -> bool {
-    name_of_entry(key.text().unwrap_or_default(), &[]).as_deref() == Some(Dimension::TARGET)
+    key.text()
+        .is_some_and(|name| name.eq_ignore_ascii_case(Dimension::TARGET))
+}
+
+/// Whether the entry `name` of `compare` is neither a setting of the load nor one of a key space.
+fn is_directive(name: &str, tree: &Node) -> bool {
+    let first_step = name.split('.').next().unwrap_or(name);
+    let key_space = field(tree, "keys").and_then(|keys| field(keys, first_step));
+    key_space.is_none() && first_step != "keys" && !Dimension::OF_THE_PLAN.contains(&name)
 }
 
 fn entries_mut(node: &mut Node) -> &mut [(Node, Node)] {
@@ -118,7 +126,7 @@ fn reserve_variables(tree: &Node, logins: &mut Logins) {
 
 /// Whether `text` is the address of a server that may have a password.
 fn has_login(text: &str) -> bool {
-    (text.contains('@') || text.contains("password=")) && crate::endpoint(text).is_ok()
+    (text.contains('@') || text.contains("password=")) && Endpoint::from_text(text).is_ok()
 }
 
 /// Turns an address with a login into the map that has a place for `password_env`.
@@ -139,7 +147,7 @@ fn drop_unused_password(target: &mut Node) {
     let Some(text) = url.text().filter(|text| has_login(text)) else {
         return;
     };
-    if crate::endpoint(text).is_ok_and(|endpoint| !endpoint.password.is_empty()) {
+    if Endpoint::from_text(text).is_ok_and(|endpoint| !endpoint.password.is_empty()) {
         let public = Logins::default().take_out(text, &OtherPassword::None);
         *url = Node::scalar(url.span, public.url);
     }

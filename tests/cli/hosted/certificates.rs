@@ -34,11 +34,10 @@ fn usual_certificates_are_accepted_only_with_their_authority() {
             new(name, curve)
         ));
     }
-    // Before OpenSSL 3.2, this gives version 1. Later it gives version 3 without names of hosts.
+    // Before OpenSSL 3.2, this gives version 1. Later it gives version 3. Both name only the host `old`, in the common name.
     openssl(format!("req {} -out old.csr", new("old", "P-256")));
-    openssl(
-        "x509 -req -in old.csr -CA own.crt -CAkey own.key -set_serial 1 -out old.crt".to_owned(),
-    );
+    let sign = "x509 -req -in old.csr -CA own.crt -CAkey own.key -set_serial 1 -out old.crt";
+    openssl(sign.to_owned());
 
     let client = "ca=own.crt&server_name=old&certificate=old.crt";
     let cases: [(_, _, Attempts<'_>); 3] = [
@@ -57,7 +56,6 @@ fn usual_certificates_are_accepted_only_with_their_authority() {
             &[
                 (&format!("{client}&key=old.key"), ""),
                 (&format!("{client}&key=own.key"), "belong together"),
-                // The authority has signed this certificate for the host `old`, and not for 127.0.0.1.
                 ("ca=own.crt&certificate=old.crt&key=old.key", "server_name"),
                 ("ca=old.crt&certificate=old.crt&key=old.key", ""),
                 ("ca=other.crt", "UnknownIssuer"),
