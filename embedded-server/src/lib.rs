@@ -64,36 +64,29 @@ pub mod acl;
 pub mod clock;
 #[doc(hidden)]
 pub mod cluster;
-#[doc(hidden)]
-pub mod cluster_member;
-#[doc(hidden)]
-pub mod command;
-#[doc(hidden)]
-pub mod command_info;
+mod cluster_member;
+mod command;
+mod command_info;
 #[doc(hidden)]
 pub mod config;
 pub mod embed;
 #[doc(hidden)]
 pub mod keyspace;
-#[doc(hidden)]
-pub mod lifecycle;
+mod lifecycle;
 #[doc(hidden)]
 pub mod log;
 #[doc(hidden)]
 pub mod memory_model;
-#[doc(hidden)]
-pub mod persistence;
+mod persistence;
 #[doc(hidden)]
 pub mod rdb;
-#[doc(hidden)]
-pub mod replication;
+mod replication;
 #[doc(hidden)]
 pub mod resp;
 #[doc(hidden)]
 pub mod scripting;
 pub mod server;
-#[doc(hidden)]
-pub mod slot_migration;
+mod slot_migration;
 #[doc(hidden)]
 pub mod system;
 #[doc(hidden)]

@@ -171,7 +171,7 @@ pub fn path_texts<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> Vec<Strin
 type Rename = fn(&Path, &Path) -> io::Result<()>;
 
 /// Like [`write_file`], but `rename` decides what happens to an existing file.
-pub fn write_atomically(
+fn write_atomically(
     path: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
     rename: Rename,

@@ -104,14 +104,14 @@ impl AckedWrites {
 
     /// Records that a write to `key`, sent at `sent_ns`, will not be acknowledged.
     #[cold]
-    pub fn mark_uncertain(&mut self, key: u64, sent_ns: u64) {
+    pub(crate) fn mark_uncertain(&mut self, key: u64, sent_ns: u64) {
         if key < self.count() {
             self.insert_uncertain((key, version(sent_ns)));
         }
     }
 
     /// Excludes `key` from the check for lost writes.
-    pub fn exclude(&mut self, key: u64) {
+    pub(crate) fn exclude(&mut self, key: u64) {
         if let Some(entry) = self.entries.get_mut(key as usize) {
             entry.heard = LEFT_OUT;
         }
@@ -131,7 +131,7 @@ impl AckedWrites {
 
     /// Whether an unacknowledged write wrote this `version` to `key`.
     #[must_use]
-    pub fn is_uncertain(&self, key: u64, version: u32) -> bool {
+    pub(crate) fn is_uncertain(&self, key: u64, version: u32) -> bool {
         self.doubts.contains(&(key, version))
     }
 

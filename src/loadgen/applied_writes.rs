@@ -76,7 +76,7 @@ impl AppliedWrites {
 
     /// Creates counters for `count` keys for another worker of the current phase.
     #[must_use]
-    pub fn empty_like(&self, count: u64) -> Self {
+    pub(crate) fn empty_like(&self, count: u64) -> Self {
         let mut empty = Self::new(count);
         if let (Some(group), Some(last)) = (empty.groups.first_mut(), self.groups.last()) {
             group.first = last.first;
@@ -129,7 +129,7 @@ impl AppliedWrites {
     }
 
     /// Excludes `key`, because another command has changed it.
-    pub fn exclude(&mut self, key: u64) {
+    pub(crate) fn exclude(&mut self, key: u64) {
         if let Some(entry) = self.entry(key) {
             entry.phase = LEFT_OUT;
         }

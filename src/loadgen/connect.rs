@@ -40,7 +40,7 @@ pub async fn open_connection(access: &Access) -> Result<Stream, LoadError> {
 }
 
 /// Like [`open_connection`], for commands that must not wait for an allowance, such as those that renew it.
-pub async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
+pub(crate) async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
     // The connections to the nodes of a cluster come here too, each for itself.
     let mut renewals = Renewals::of(access.login_commands.iter().map(|login| &login.command[..]))
         .filter(|_| access.cluster.is_none());

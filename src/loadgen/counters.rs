@@ -289,7 +289,7 @@ impl WorkerCounters {
     /// # Errors
     ///
     /// See [`WorkerCounters::new`].
-    pub fn new_like(&self, now_ns: u64) -> Result<Self, hdrhistogram::errors::CreationError> {
+    pub(crate) fn new_like(&self, now_ns: u64) -> Result<Self, hdrhistogram::errors::CreationError> {
         let mut fresh = Self::new(&[], false, now_ns)?;
         for kind in &self.by_operation {
             fresh.by_operation.push(Kind {

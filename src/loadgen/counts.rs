@@ -27,7 +27,7 @@ impl Counts {
 
     /// Returns the sums of these counters and those in `other`.
     #[must_use]
-    pub fn plus(&self, other: &Self) -> Self {
+    pub(crate) fn plus(&self, other: &Self) -> Self {
         Self {
             operations: self.operations + other.operations,
             hits: self.hits + other.hits,

@@ -115,7 +115,7 @@ pub enum LoadError {
 impl LoadError {
     /// Whether connecting to the server again may succeed after this error.
     #[must_use]
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         matches!(
             self,
             Self::Connect { .. }

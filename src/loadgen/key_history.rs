@@ -23,7 +23,7 @@ pub struct KeyHistory {
 impl KeyHistory {
     /// Creates an empty history of `count` keys for another worker, which records the same kinds of data as this one.
     #[must_use]
-    pub fn empty_like(&self, count: u64) -> Self {
+    pub(crate) fn empty_like(&self, count: u64) -> Self {
         Self {
             accesses: self.accesses.as_ref().map(|_| AccessTimes::new(count)),
             acked_writes: self

@@ -76,7 +76,7 @@ use std::time::Instant;
 pub use bulk::{IN_FLIGHT_BYTES, ask_for_sizes, delete_named, run_for_keys};
 pub use bulk::{run_for_each_key, run_for_each_key_of_full_server, window_of_full_server};
 pub use connect::open_connection;
-pub use connect::open_unguarded;
+use connect::open_unguarded;
 pub use cpu_time::ThreadUsage;
 pub use error::LoadError;
 pub use interleaved::{InterleavedLoad, SliceResult};

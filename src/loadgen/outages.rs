@@ -471,7 +471,7 @@ impl OutageWatch {
     }
 
     /// Whether a shard is in a gap that nothing has ended yet.
-    pub fn is_in_gap(&self) -> bool {
+    pub(crate) fn is_in_gap(&self) -> bool {
         locked(&self.found)
             .troubles
             .iter()

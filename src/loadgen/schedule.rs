@@ -105,13 +105,13 @@ impl Schedule {
 
     /// Returns the error that ended the trace early, if there was one.
     #[must_use]
-    pub fn trace_error(&self) -> Option<String> {
+    pub(crate) fn trace_error(&self) -> Option<String> {
         self.replay.as_ref().and_then(|replay| replay.trace_error())
     }
 
     /// Whether requests must also be sent while no reply arrives. A separate task of each worker, the pacer, does this.
     #[must_use]
-    pub fn needs_pacing(&self) -> bool {
+    pub(crate) fn needs_pacing(&self) -> bool {
         self.open.is_some() || self.replay.is_some()
     }
 
@@ -189,7 +189,7 @@ impl Schedule {
 
     /// Returns the number of requests that can be sent at `now_ns`. If a trace is replayed as fast as possible, these
     /// are all that have been read.
-    pub fn sendable(&mut self, now_ns: u64) -> u64 {
+    pub(crate) fn sendable(&mut self, now_ns: u64) -> u64 {
         let end_ns = self.end_ns;
         match &mut self.replay {
             Some(replay) if !replay.is_paced() && now_ns < end_ns => replay.available(now_ns),
@@ -249,7 +249,7 @@ impl Schedule {
     /// Returns the time between the start of the phase and `due_ns`. `None` in a closed loop, where it would depend on
     /// the server's speed.
     #[must_use]
-    pub fn since_began_ns(&self, due_ns: u64) -> Option<u64> {
+    pub(crate) fn since_began_ns(&self, due_ns: u64) -> Option<u64> {
         let open = self.open.as_ref()?;
         Some(due_ns.saturating_sub(open.behind.began_ns))
     }

@@ -79,7 +79,7 @@ impl Peer {
     }
 
     /// Returns the address at which the last connection was opened, if this is a host name.
-    pub fn last_address(&self) -> Option<SocketAddr> {
+    pub(crate) fn last_address(&self) -> Option<SocketAddr> {
         match self {
             Self::Named { host, port } => super::name_lookup::last_address(host, *port),
             Self::Tcp(_) | Self::Unix(_) => None,

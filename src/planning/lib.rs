@@ -20,4 +20,4 @@ pub mod ttl_search;
 pub mod workload_writer;
 pub mod zipf_keys;
 
-pub use described::ranks::zipf_share;
+use described::ranks::zipf_share;

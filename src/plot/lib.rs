@@ -25,7 +25,7 @@ mod knee;
 mod labels;
 pub mod latency_by_throughput;
 mod latency_heatmap;
-pub mod latency_percentiles;
+mod latency_percentiles;
 mod mean_and_band;
 pub mod memory;
 pub mod memory_account;
@@ -42,11 +42,11 @@ mod search;
 mod slot_heatmap;
 mod slot_owners;
 mod stalls;
-pub mod survival_by_insertion;
-pub mod survival_by_last_access;
+mod survival_by_insertion;
+mod survival_by_last_access;
 mod survival_by_popularity;
 mod survival_curve;
-pub mod svg;
+mod svg;
 #[cfg(any(test, feature = "fixtures"))]
 #[allow(
     clippy::unwrap_used,
@@ -63,7 +63,7 @@ mod theme;
 mod time_axis;
 mod time_rows;
 mod time_scale;
-pub mod timeline;
+mod timeline;
 pub mod trace_profile;
 pub mod trend;
 pub mod variant_bars;

@@ -10,12 +10,12 @@ use super::theme::Ink;
 use super::{text_width, theme};
 
 /// Coordinates are whole tenths of a pixel, which are short and quick to write.
-pub const UNITS_PER_PIXEL: f64 = 10.0;
+const UNITS_PER_PIXEL: f64 = 10.0;
 
 const FLAT_PIXELS: f64 = 12.0;
 
-pub const WIDE: &str = "<svg class=\"wide\"";
-pub const NARROW: &str = "<svg class=\"narrow\"";
+const WIDE: &str = "<svg class=\"wide\"";
+const NARROW: &str = "<svg class=\"narrow\"";
 pub const END: &str = "</svg>\n";
 
 pub(super) fn document(title: &str, how_to_read: &str, wide: Canvas, narrow: &Canvas) -> Svg {
@@ -206,12 +206,12 @@ pub struct Svg {
     pub document: String,
     pub title: String,
     pub how_to_read: String,
-    /// Where the document has its two `svg` elements, of the classes `wide` and `narrow`. A picture of a program is its own only layout.
+    /// Where the document has its two `svg` elements, of the classes `wide` and `narrow`.
     pub layouts: Range<usize>,
     pub narrow_at: Option<usize>,
     /// That of the wide layout, in pixels.
     pub height: Option<u32>,
-    /// The shapes for a PNG file. A plot that a program has passed in as text has none.
+    /// The shapes for a PNG file.
     pub picture: Option<Arc<Picture>>,
 }
 

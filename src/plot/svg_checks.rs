@@ -106,7 +106,7 @@ fn bounds(text: &Element) -> (f64, f64, f64, f64) {
 }
 
 /// Checks both layouts of a plot, and that its values for the pointer fit the zones of both.
-pub fn check_layouts(name: &str, whole: &svg::Svg) {
+pub(crate) fn check_layouts(name: &str, whole: &svg::Svg) {
     let file = whole.for_file();
     let mut zones = Vec::new();
     for (layout, svg) in [("wide", file.as_str()), ("narrow", svg::narrow(whole))] {

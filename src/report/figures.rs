@@ -202,7 +202,7 @@ pub struct ExpectationFigures {
 impl Figures {
     /// The number of expectations that were not met, including inconclusive ones.
     #[must_use]
-    pub fn failed_expectations(&self) -> usize {
+    pub(crate) fn failed_expectations(&self) -> usize {
         self.expectations
             .iter()
             .filter(|expectation| !expectation.held)

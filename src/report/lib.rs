@@ -28,7 +28,7 @@ pub mod gate;
 pub mod headline;
 mod highest_rate;
 mod history;
-pub mod html;
+mod html;
 mod key_frequency;
 pub mod key_patterns;
 mod layout;
@@ -67,7 +67,7 @@ pub mod trace_profile;
 pub mod trend;
 mod verified_values;
 mod warnings;
-pub mod whose_bytes;
+mod whose_bytes;
 
 pub use stalls::stalls_text;
 
@@ -88,12 +88,7 @@ pub use figures::Figures;
 
 /// Describes the report of a run. Pages fold the sections that are not about its answer.
 pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Document {
-    let mut headline = headline::with_figures(recording, &figures.variants);
-    // A program may have replaced the answer in the figures.
-    if figures.answer != headline.text() {
-        headline.sentences = vec![figures.answer.clone()];
-        (headline.risk, headline.notes) = (None, Vec::new());
-    }
+    let headline = headline::with_figures(recording, &figures.variants);
     let report = Document {
         name: format!("{} – cachebench", figures.workload),
         title: title(

@@ -66,7 +66,7 @@ impl WithMetrics {
     }
 }
 
-pub fn by_variant(recording: &Recording) -> MetricsByVariant {
+pub(crate) fn by_variant(recording: &Recording) -> MetricsByVariant {
     let variants = recording.variants.iter();
     variants
         .map(|variant| (variant.label.clone(), values(&recording.plan, variant)))

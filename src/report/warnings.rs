@@ -67,7 +67,7 @@ pub(super) fn for_gate(recording: &Recording, is_baseline: bool) -> Vec<String> 
         .collect()
 }
 
-/// `sentences` are those of the figures, to which a program may have added its own. An answer that `is_about_keys` does not depend
+/// `sentences` are those of the figures. An answer that `is_about_keys` does not depend
 /// on speed, and beside one with stalls, the lateness of requests is a detail.
 pub(super) fn section(
     recording: &Recording,

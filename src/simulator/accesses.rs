@@ -68,7 +68,7 @@ fn key_use(request: &Request) -> Option<KeyUse> {
 }
 
 /// Without a `server`, only the names and values of keys count as their memory.
-pub fn for_each_chunk(
+pub(crate) fn for_each_chunk(
     plan: &Plan,
     traces: &Traces,
     server: Option<ServerMemory>,

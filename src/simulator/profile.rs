@@ -35,7 +35,7 @@ fn is_use(request: &Request) -> bool {
 }
 
 /// The `keys` of the profile, estimated from a `share` of them. A workload's generated keys all count.
-pub fn footprint(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
+pub(crate) fn footprint(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
     // The profile of a log would hold all keys in memory, which a sample is to avoid.
     if plan.loads().any(|load| load.recorded.is_none()) || has_log(plan) && share < 1.0 {
         return count_keys(plan, traces, share);

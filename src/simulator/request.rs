@@ -53,7 +53,7 @@ impl Request {
 pub struct Accesses(u8);
 
 impl Accesses {
-    pub const ONE_COMMAND: Self = Self(1);
+    pub(crate) const ONE_COMMAND: Self = Self(1);
 
     pub(super) fn new(of_existing_key: u32, of_new_key: u32) -> Self {
         Self((of_new_key.min(15) << 4 | of_existing_key.min(15)) as u8)

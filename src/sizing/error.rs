@@ -180,7 +180,7 @@ impl SizingError {
     }
 
     /// Returns an error if the traffic factor is out of range.
-    pub fn check_traffic_factor(factor: f64) -> Result<(), SizingError> {
+    pub(crate) fn check_traffic_factor(factor: f64) -> Result<(), SizingError> {
         let is_valid = (1.0..=TRAFFIC_FACTOR_MAX).contains(&factor);
         if is_valid {
             Ok(())

@@ -454,7 +454,7 @@ impl Info {
 
     /// Whether the INFO reply contains `used_memory` and `evicted_keys`, which every sample needs.
     #[must_use]
-    pub fn reports_memory(&self) -> bool {
+    pub(crate) fn reports_memory(&self) -> bool {
         self.has_field("used_memory") && self.has_field("evicted_keys")
     }
 

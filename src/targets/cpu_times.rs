@@ -129,7 +129,7 @@ impl RunningTarget {
     }
 
     /// `section` is that of INFO.
-    pub fn cpu_times_from(&mut self, section: &str) -> CpuTimes {
+    fn cpu_times_from(&mut self, section: &str) -> CpuTimes {
         let reported = |control: &mut Control| NodeTimes::asked(control, section);
         let single = match &self.kind {
             Kind::Embedded(server) => server.cpu_s().map(NodeTimes::of_process),

@@ -308,16 +308,11 @@ fn invalid_directive(name: &str, value: &str, error: &ConfigError) -> String {
     }
 }
 
-/// Checks whether the embedded server supports `directive` and its value.
+/// Checks whether the embedded server supports `directive` and its value. Returns a message if it has no effect there.
 ///
 /// # Errors
 ///
-/// A message if the directive is unknown, has no effect, or does not accept the value.
-pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
-    directive_support(target, directive)?.map_or(Ok(()), Err)
-}
-
-/// Like [`try_directive`], but the message about a directive without effect is the result and no error.
+/// A message if the directive is unknown or does not accept the value.
 pub fn directive_support(target: &Target, directive: &Directive) -> Result<Option<String>, String> {
     let Directive { name, value } = directive;
     let Some((_, known)) = directives::find(name) else {
@@ -359,7 +354,7 @@ mod tests {
 
     fn tried(target: &Target, name: &str, value: &str) -> Result<(), String> {
         let (name, value) = (name.to_owned(), value.to_owned());
-        try_directive(target, &Directive { name, value })
+        directive_support(target, &Directive { name, value })?.map_or(Ok(()), Err)
     }
 
     #[test]

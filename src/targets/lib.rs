@@ -4,7 +4,7 @@
 //! The embedded server and spawned programs are started anew for every repetition. On an external server, only the keys
 //! of the run are deleted, see [`external`].
 
-pub mod admin_connection;
+mod admin_connection;
 mod atomic_migration;
 mod attach;
 pub mod cache_states;
@@ -78,7 +78,6 @@ pub use cluster_faults::{ClusterControl, Wait};
 pub use embedded::ServerSwitch;
 pub use embedded::SharedCore;
 pub use embedded::directive_support;
-pub use embedded::try_directive;
 pub use error::TargetError;
 pub use failover_watch::{Failover, FailoverWatch};
 pub use flush_warning::flush_warning;
@@ -430,7 +429,7 @@ impl RunningTarget {
     /// # Errors
     ///
     /// When the server does not reply.
-    pub fn idle_memory_info(&mut self) -> Result<Info, TargetError> {
+    fn idle_memory_info(&mut self) -> Result<Info, TargetError> {
         self.memory_info_with_clients(1)
     }
 

@@ -6,7 +6,7 @@
 
 mod compound;
 pub mod matching;
-pub mod of_traces;
+pub(crate) mod of_traces;
 mod random_text;
 pub mod starts;
 

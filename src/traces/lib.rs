@@ -5,7 +5,7 @@ pub mod execution;
 pub mod key_numbers;
 pub mod key_pattern;
 pub mod key_uses;
-pub mod numbered_keys;
+mod numbered_keys;
 pub mod reactions;
 pub mod stored_keys;
 pub mod trace;

@@ -112,7 +112,7 @@ where
 }
 
 /// Like [`optimal_hits`], but calls `accept` for each read, in the order of the requests, with whether the read is a hit.
-pub fn for_each_optimal_read<I>(
+pub(crate) fn for_each_optimal_read<I>(
     uses: impl Fn() -> I,
     keys: usize,
     cache: Cache,

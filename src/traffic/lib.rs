@@ -10,7 +10,7 @@
 //! draws sizes, [`value_checksum`] makes values verifiable, [`arrivals`] computes scheduled times, [`ttl`] draws TTLs,
 //! and [`slot`] computes hash slots.
 
-pub mod arrivals;
+mod arrivals;
 pub mod belady;
 mod cycle;
 pub mod distribution;
@@ -27,7 +27,7 @@ pub mod survival;
 mod texts;
 pub mod ttl;
 pub mod value_checksum;
-pub mod value_size;
+mod value_size;
 pub mod values;
 
 use std::ops::Range;
@@ -37,8 +37,8 @@ pub(crate) use cycle::CycleRequests;
 pub use distribution::alias_table::Alias;
 pub use distribution::gaussian::Gaussian;
 pub use distribution::hotspot::Popularity;
-pub use distribution::latest::Newest;
-pub use distribution::permutation::KeyPermutation;
+use distribution::latest::Newest;
+use distribution::permutation::KeyPermutation;
 pub use distribution::sequential::Sequential;
 pub use distribution::uniform::Uniform;
 pub use distribution::weighted_spaces::Spaces;

@@ -30,13 +30,13 @@ impl NumberedText {
 
     /// Returns the minimum number of digits with which numbers are written. Shorter numbers are padded with zeros.
     #[must_use]
-    pub fn least_digits(&self) -> usize {
+    pub(crate) fn least_digits(&self) -> usize {
         self.least_digits
     }
 
     /// Returns the text with `digits` zeros instead of the number, and the position of these zeros.
     #[must_use]
-    pub fn with_zeros(&self, digits: usize) -> (Vec<u8>, Range<usize>) {
+    pub(crate) fn with_zeros(&self, digits: usize) -> (Vec<u8>, Range<usize>) {
         let start = self.before.len();
         let mut text = self.before.to_vec();
         text.resize(start + digits, b'0');
@@ -81,7 +81,7 @@ pub fn decimal_digits(number: u64) -> usize {
 
 /// Appends `number` in decimal, padded with zeros to `digits`. The number must not have more digits.
 #[inline]
-pub fn append_decimal(number: u64, digits: usize, buffer: &mut Vec<u8>) {
+pub(crate) fn append_decimal(number: u64, digits: usize, buffer: &mut Vec<u8>) {
     let at = buffer.len();
     buffer.resize(at + digits, b'0');
     write_over_zeros(number, &mut buffer[at..]);
@@ -89,7 +89,7 @@ pub fn append_decimal(number: u64, digits: usize, buffer: &mut Vec<u8>) {
 
 /// Writes `number` in decimal to the end of `place`, which must contain only zeros. Digits that do not fit are dropped.
 #[inline]
-pub fn write_over_zeros(mut number: u64, mut place: &mut [u8]) {
+pub(crate) fn write_over_zeros(mut number: u64, mut place: &mut [u8]) {
     const EIGHT: u64 = 100_000_000;
     while number > 0 {
         let digits = eight_digits(number % EIGHT);

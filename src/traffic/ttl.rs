@@ -18,7 +18,7 @@ impl TtlDistribution {
 
     /// Returns the TTL in milliseconds if all writes have the same, or `None` if TTLs vary or
     /// values do not expire.
-    pub fn fixed_ms(&self) -> Option<u64> {
+    pub(crate) fn fixed_ms(&self) -> Option<u64> {
         match self.0 {
             Ttl::After(after) => Some(milliseconds(after)),
             _ => None,

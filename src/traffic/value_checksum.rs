@@ -10,7 +10,7 @@ use super::rng::mix;
 use cachebench_model::plan::GeneratedValues;
 
 /// Length in bytes of the header with the checksum.
-pub const SEAL_BYTES: usize = GeneratedValues::CHECKSUM_BYTES as usize;
+pub(crate) const SEAL_BYTES: usize = GeneratedValues::CHECKSUM_BYTES as usize;
 
 /// Nanoseconds per version number. The version of a value is the time at which it was sent, counted from 1 at the start
 /// of a repetition.
@@ -32,7 +32,7 @@ pub enum ChecksumResult {
 
 /// Writes the header with the checksum for a value of key `key`, which fills `buffer` from `start` on. The first
 /// [`SEAL_BYTES`] of the value are overwritten. A shorter value stays unchanged.
-pub fn write_checksum(key: u64, version: u32, buffer: &mut [u8], start: usize) {
+pub(crate) fn write_checksum(key: u64, version: u32, buffer: &mut [u8], start: usize) {
     let Some((head, contents)) = buffer
         .get_mut(start..)
         .and_then(|value| value.split_at_mut_checked(SEAL_BYTES))

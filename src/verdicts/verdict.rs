@@ -45,7 +45,7 @@ impl Passage {
         if is_met { Self::Passed } else { Self::Failed }
     }
 
-    pub fn failed_unless(is_excused: bool) -> Self {
+    pub(crate) fn failed_unless(is_excused: bool) -> Self {
         if is_excused {
             Self::CannotTell
         } else {

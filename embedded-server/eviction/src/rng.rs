@@ -29,7 +29,7 @@ impl Rng {
 
     /// Returns a random number from 0 (included) to 1 (excluded) with 53 random bits.
     #[inline]
-    pub fn next_f64(&mut self) -> f64 {
+    pub(crate) fn next_f64(&mut self) -> f64 {
         const STEP: f64 = 1.0 / (1_u64 << 53) as f64;
         (self.next_u64() >> 11) as f64 * STEP
     }

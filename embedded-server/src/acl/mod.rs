@@ -19,6 +19,7 @@ pub use log::{AclLog, Context, Entry, Reason};
 pub use login::Login;
 pub use rule::{RefusedRule, RuleError};
 pub use selector::{Denial, Selector};
-pub use user::{DEFAULT_USER, User, is_name};
+pub use user::{User, is_name};
+pub(crate) use user::DEFAULT_USER;
 pub use user_directive::DeclaredUser;
 pub use users::Users;

@@ -265,7 +265,7 @@ impl Selector {
 impl Selector {
     /// Whether the selector allows all commands, keys and channels.
     #[must_use]
-    pub fn allows_everything(&self) -> bool {
+    pub(crate) fn allows_everything(&self) -> bool {
         self.commands.is_full() && self.all_keys && self.all_channels
     }
 
@@ -347,7 +347,7 @@ impl Selector {
 
     /// Whether the selector allows a channel or a pattern of channels.
     #[must_use]
-    pub fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
+    pub(crate) fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
         let mut allowed = self.channels.iter();
         self.all_channels
             || allowed.any(|known| {
@@ -361,7 +361,7 @@ impl Selector {
 
     /// Whether the selector allows the user to read every key, which SORT needs for keys whose names it computes.
     #[must_use]
-    pub fn may_read_all_keys(&self) -> bool {
+    pub(crate) fn may_read_all_keys(&self) -> bool {
         let mut patterns = self.keys.iter();
         self.all_keys || patterns.any(|pattern| pattern.reads && pattern.glob == b"*")
     }
@@ -371,7 +371,7 @@ impl Selector {
 impl Selector {
     /// Formats the rules about commands, as in `-@all +get`.
     #[must_use]
-    pub fn command_rules(&self) -> Vec<u8> {
+    pub(crate) fn command_rules(&self) -> Vec<u8> {
         let mut text = if self.begins_with_all {
             b"+@all".to_vec()
         } else {
@@ -386,7 +386,7 @@ impl Selector {
 
     /// Formats the rules about keys, as in `~a* %R~b*`.
     #[must_use]
-    pub fn key_rules(&self) -> Vec<u8> {
+    pub(crate) fn key_rules(&self) -> Vec<u8> {
         if self.all_keys {
             return b"~*".to_vec();
         }
@@ -396,7 +396,7 @@ impl Selector {
 
     /// Formats the rules about channels, as in `&news.*`.
     #[must_use]
-    pub fn channel_rules(&self) -> Vec<u8> {
+    pub(crate) fn channel_rules(&self) -> Vec<u8> {
         if self.all_channels {
             return b"&*".to_vec();
         }

@@ -7,7 +7,7 @@ use crate::command_info::{Command, Flags};
 use crate::resp::Arguments;
 
 /// The name of the user that new clients belong to.
-pub const DEFAULT_USER: &[u8] = b"default";
+pub(crate) const DEFAULT_USER: &[u8] = b"default";
 
 /// Whether `name` is valid as the name of an ACL user.
 #[must_use]
@@ -51,7 +51,7 @@ impl User {
 
     /// Creates a user without a password and with all permissions.
     #[must_use]
-    pub fn unrestricted(name: &[u8]) -> Self {
+    pub(crate) fn unrestricted(name: &[u8]) -> Self {
         let mut user = Self::new(name, false);
         for rule in ["on", "nopass", "allkeys", "allchannels", "allcommands"] {
             // These rules are valid, so applying them cannot fail.
@@ -64,7 +64,7 @@ impl User {
     ///
     /// # Errors
     /// [`RefusedRule`] with the first rule that is invalid or would have no effect.
-    pub fn with_rules(mut self, words: &[&[u8]], all_channels: bool) -> Result<Self, RefusedRule> {
+    pub(crate) fn with_rules(mut self, words: &[&[u8]], all_channels: bool) -> Result<Self, RefusedRule> {
         for rule in merged_selectors(words)? {
             self.apply(&rule, all_channels)
                 .map_err(|reason| RefusedRule::new(&rule, reason))?;
@@ -168,7 +168,7 @@ impl User {
 
     /// Whether the user has all permissions.
     #[must_use]
-    pub fn may_do_everything(&self) -> bool {
+    pub(crate) fn may_do_everything(&self) -> bool {
         self.all_selectors().any(Selector::allows_everything)
     }
 
@@ -193,7 +193,7 @@ impl User {
 
     /// Whether a command may also read keys whose names it computes, as SORT does with BY and GET.
     #[must_use]
-    pub fn may_read_all_keys(&self, command: &Command, arguments: &Arguments<'_>) -> bool {
+    pub(crate) fn may_read_all_keys(&self, command: &Command, arguments: &Arguments<'_>) -> bool {
         self.all_selectors().any(|selector| {
             selector.may_read_all_keys() && selector.check(command, arguments).is_ok()
         })
@@ -201,7 +201,7 @@ impl User {
 
     /// Whether one of the selectors allows a channel or a pattern of channels.
     #[must_use]
-    pub fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
+    pub(crate) fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
         self.all_selectors()
             .any(|selector| selector.allows_channel(name, is_pattern))
     }
@@ -233,7 +233,7 @@ impl User {
 
     /// The selectors of the user, which are ACL rules in parentheses.
     #[must_use]
-    pub fn selectors(&self) -> &[Selector] {
+    pub(crate) fn selectors(&self) -> &[Selector] {
         &self.selectors
     }
 

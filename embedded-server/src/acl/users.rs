@@ -51,26 +51,26 @@ impl Users {
 
     /// The ACL user of new clients, and whether new clients are authenticated at once.
     #[must_use]
-    pub fn first_login(&self) -> &Login {
+    pub(crate) fn first_login(&self) -> &Login {
         &self.first
     }
 
     /// Whether new clients have to authenticate.
     #[must_use]
     #[inline]
-    pub fn requires_password(&self) -> bool {
+    pub(crate) fn requires_password(&self) -> bool {
         !self.first.is_authenticated
     }
 
     /// Whether the default user needs no password.
     #[must_use]
-    pub fn default_needs_no_password(&self) -> bool {
+    pub(crate) fn default_needs_no_password(&self) -> bool {
         self.first.user.needs_no_password
     }
 
     /// Whether the default user is the only one and has all permissions, so that only `requirepass` matters.
     #[must_use]
-    pub fn has_only_default_user(&self) -> bool {
+    pub(crate) fn has_only_default_user(&self) -> bool {
         let mut plain = User::unrestricted(DEFAULT_USER);
         plain.set_password(&self.requirepass);
         self.by_name.len() == 1 && *self.first.user == plain

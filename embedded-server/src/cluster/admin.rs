@@ -126,7 +126,7 @@ impl Cluster {
     ///
     /// # Errors
     /// If the node is unknown.
-    pub fn close_links_of(&mut self, id: NodeId, outbound: bool, inbound: bool) -> Done {
+    pub(crate) fn close_links_of(&mut self, id: NodeId, outbound: bool, inbound: bool) -> Done {
         let key = self.key_of(id)?;
         let wanted = self.links.iter().filter(|(_, link)| {
             let is_asked = if link.is_outbound { outbound } else { inbound };
@@ -216,7 +216,7 @@ impl Cluster {
     ///
     /// # Errors
     /// If a slot is not assigned.
-    pub fn delete_slots(&mut self, slots: &SlotSet) -> Done {
+    pub(crate) fn delete_slots(&mut self, slots: &SlotSet) -> Done {
         if let Some(slot) = slots.iter().find(|slot| self.table.owner(*slot).is_none()) {
             return Err(AdminError::Unassigned(slot));
         }
@@ -226,7 +226,7 @@ impl Cluster {
     }
 
     /// CLUSTER FLUSHSLOTS: unassigns all slots of this node.
-    pub fn flush_slots(&mut self) {
+    pub(crate) fn flush_slots(&mut self) {
         self.table.unassign_all(Table::ME);
         self.slots_changed();
     }
@@ -285,7 +285,7 @@ impl Cluster {
     ///
     /// # Errors
     /// If this node is a replica.
-    pub fn set_stable(&mut self, slot: Slot) -> Done {
+    pub(crate) fn set_stable(&mut self, slot: Slot) -> Done {
         if self.table.me().is_replica() {
             return Err(AdminError::SetSlotOnReplica);
         }
@@ -338,7 +338,7 @@ impl Cluster {
 impl Cluster {
     /// CLUSTER BUMPEPOCH: gives this node a new config epoch unless it already has the highest one. Returns whether the epoch
     /// changed.
-    pub fn bump_epoch(&mut self) -> bool {
+    pub(crate) fn bump_epoch(&mut self) -> bool {
         let greatest = self
             .table
             .iter()
@@ -403,7 +403,7 @@ impl Cluster {
     ///
     /// # Errors
     /// If the node is unknown.
-    pub fn count_failure_reports(&mut self, id: NodeId) -> Result<usize, AdminError> {
+    pub(crate) fn count_failure_reports(&mut self, id: NodeId) -> Result<usize, AdminError> {
         let key = self.key_of(id)?;
         Ok(self.failure_reports(key))
     }

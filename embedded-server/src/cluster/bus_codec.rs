@@ -37,9 +37,9 @@ use super::slot::{BITMAP_BYTES, SlotSet};
 /// Size in bytes of the header that all messages have.
 pub const HEADER_BYTES: usize = 2256;
 /// Maximum size in bytes of a message from a known node. The longest messages contain a published message.
-pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
+pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// Maximum size in bytes of a message from an unknown node. This is enough for a MEET message with gossip about 2,000 nodes.
-pub const UNKNOWN_SENDER_BYTES_MAX: usize = 256 << 10;
+pub(crate) const UNKNOWN_SENDER_BYTES_MAX: usize = 256 << 10;
 /// Messages with this epoch or a higher one are rejected. Epochs are incremented by 1, so no real cluster reaches it, and a
 /// forged one near 2^64 could make a later increment overflow.
 const EPOCH_LIMIT: u64 = 1 << 62;

@@ -23,7 +23,7 @@ pub struct Address {
 impl Address {
     /// Returns the port for clients, or the port for the other clients if `is_other` and there is one.
     #[must_use]
-    pub const fn port_for(&self, is_other: bool) -> u16 {
+    pub(crate) const fn port_for(&self, is_other: bool) -> u16 {
         if is_other && self.other_port != 0 {
             self.other_port
         } else {
@@ -154,7 +154,7 @@ pub struct Gossip {
 
 impl Body {
     /// The number of message types. [`Body::kind`] returns numbers from 0 to one less than this.
-    pub const KINDS: usize = 11;
+    pub(crate) const KINDS: usize = 11;
 
     /// Returns the number that stands for the message type in the cluster bus protocol.
     #[must_use]
@@ -183,7 +183,7 @@ impl Body {
 
     /// Returns the name of a message type for the statistics in CLUSTER INFO, such as `ping`.
     #[must_use]
-    pub fn kind_name(kind: usize) -> &'static str {
+    pub(crate) fn kind_name(kind: usize) -> &'static str {
         const NAMES: [&str; Body::KINDS] = [
             "ping",
             "pong",

@@ -26,10 +26,10 @@
 pub mod bus_codec;
 pub mod message;
 pub mod node;
-pub mod node_flags;
-pub mod node_id;
+mod node_flags;
+pub(crate) mod node_id;
 pub mod nodes;
-pub mod nodes_conf;
+pub(crate) mod nodes_conf;
 mod shard_id;
 pub mod slot;
 

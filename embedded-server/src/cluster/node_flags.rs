@@ -16,26 +16,26 @@ impl NodeFlags {
     /// `slave`: the node is a replica.
     pub const REPLICA: Self = Self(1 << 1);
     /// PFAIL: this node cannot reach the node that the flags describe.
-    pub const PFAIL: Self = Self(1 << 2);
+    pub(crate) const PFAIL: Self = Self(1 << 2);
     /// FAIL: the majority of the masters cannot reach the node that the flags describe.
     pub const FAIL: Self = Self(1 << 3);
     /// `myself`: the flags describe the node that stores them.
-    pub const MYSELF: Self = Self(1 << 4);
+    pub(crate) const MYSELF: Self = Self(1 << 4);
     /// `handshake`: the handshake with the node is not complete, so its node ID is unknown.
-    pub const HANDSHAKE: Self = Self(1 << 5);
+    pub(crate) const HANDSHAKE: Self = Self(1 << 5);
     /// `noaddr`: the address of the node is unknown.
-    pub const NO_ADDRESS: Self = Self(1 << 6);
+    pub(crate) const NO_ADDRESS: Self = Self(1 << 6);
     /// The first message to the node must be a MEET, not a PING.
     pub const MEET: Self = Self(1 << 7);
     /// The master has had replicas. If it loses them, a replica of another master can migrate to it.
-    pub const MIGRATE_TO: Self = Self(1 << 8);
+    pub(crate) const MIGRATE_TO: Self = Self(1 << 8);
     /// `nofailover`: the node never starts a failover by itself when it is a replica.
-    pub const NO_FAILOVER: Self = Self(1 << 9);
+    pub(crate) const NO_FAILOVER: Self = Self(1 << 9);
 
     /// Both flags for unreachable nodes, PFAIL and FAIL.
     pub const FAILING: Self = Self(Self::PFAIL.0 | Self::FAIL.0);
     /// The flags of the two roles, MASTER and REPLICA.
-    pub const ROLES: Self = Self(Self::MASTER.0 | Self::REPLICA.0);
+    pub(crate) const ROLES: Self = Self(Self::MASTER.0 | Self::REPLICA.0);
 
     /// Creates the flags from their bits in a cluster bus message. Unknown bits are ignored.
     #[must_use]
@@ -63,7 +63,7 @@ impl NodeFlags {
 
     /// Returns whether this set contains any flag of `other`.
     #[must_use]
-    pub const fn intersects(self, other: Self) -> bool {
+    pub(crate) const fn intersects(self, other: Self) -> bool {
         self.0 & other.0 != 0
     }
 

@@ -6,7 +6,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 /// Length of a node ID in bytes.
-pub const ID_BYTES: usize = 40;
+pub(crate) const ID_BYTES: usize = 40;
 
 /// A node ID of 40 lower-case hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

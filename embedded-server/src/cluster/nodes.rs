@@ -8,7 +8,7 @@ use super::node_id::NodeId;
 use super::slot::{SLOTS, Slot, SlotSet};
 
 /// Maximum number of known nodes. Further nodes that gossip mentions are ignored.
-pub const PEERS_MAX: usize = 4096;
+const PEERS_MAX: usize = 4096;
 
 /// All known nodes, including this one. The owner of each slot is stored twice: in the slots of the node, and in a list
 /// by slot. Only the methods of this type change the two, so that they always agree.
@@ -26,7 +26,7 @@ pub struct Table {
 
 impl Table {
     /// The key of this node itself in the table of known nodes.
-    pub const ME: PeerKey = PeerKey(0);
+    pub(crate) const ME: PeerKey = PeerKey(0);
 
     pub(super) fn new(me: Peer) -> Self {
         Self {
@@ -112,7 +112,7 @@ impl Table {
 
     /// Returns the master of the shard of a node: the node itself if it is a master, otherwise its master.
     #[must_use]
-    pub fn shard_master(&self, key: PeerKey) -> PeerKey {
+    pub(crate) fn shard_master(&self, key: PeerKey) -> PeerKey {
         self.get(key).and_then(|peer| peer.master).unwrap_or(key)
     }
 
@@ -189,7 +189,7 @@ impl Table {
 
     /// Returns whether the owner of a slot no longer claims it.
     #[must_use]
-    pub fn is_unclaimed(&self, slot: Slot) -> bool {
+    pub(crate) fn is_unclaimed(&self, slot: Slot) -> bool {
         self.unclaimed.contains(slot)
     }
 
@@ -252,7 +252,7 @@ impl Table {
 
     /// Returns how many masters with slots are needed for a majority.
     #[must_use]
-    pub fn quorum(&self) -> usize {
+    pub(crate) fn quorum(&self) -> usize {
         self.masters_with_slots().count() / 2 + 1
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 /// Number of hash slots.
 pub const SLOTS: u16 = 16_384;
 /// Size in bytes of a bitmap with one bit per slot.
-pub const BITMAP_BYTES: usize = SLOTS as usize / 8;
+pub(crate) const BITMAP_BYTES: usize = SLOTS as usize / 8;
 
 const WORDS: usize = SLOTS as usize / 64;
 
@@ -153,7 +153,7 @@ impl SlotSet {
 
     /// Returns the lowest slot that is in both sets.
     #[must_use]
-    pub fn first_in_common(&self, other: &Self) -> Option<Slot> {
+    pub(crate) fn first_in_common(&self, other: &Self) -> Option<Slot> {
         self.iter().find(|slot| other.contains(*slot))
     }
 

@@ -422,7 +422,7 @@ impl Cluster {
 impl Cluster {
     /// Returns the node at the other end of a connection, or `None` if it is unknown.
     #[must_use]
-    pub fn peer_at(&self, link: LinkId) -> Option<&Peer> {
+    pub(crate) fn peer_at(&self, link: LinkId) -> Option<&Peer> {
         self.table.get(self.links.get(&link)?.peer?)
     }
 
@@ -452,7 +452,7 @@ impl Cluster {
 
     /// Returns the replication offset that a node last reported, or 0 for a replica without data.
     #[must_use]
-    pub fn offset_of(&self, peer: &Peer) -> u64 {
+    pub(crate) fn offset_of(&self, peer: &Peer) -> u64 {
         if peer.id == self.table.me().id {
             self.offset()
         } else {
@@ -466,21 +466,15 @@ impl Cluster {
         self.current_epoch
     }
 
-    /// Returns the epoch in which this node last voted.
-    #[must_use]
-    pub fn last_vote_epoch(&self) -> u64 {
-        self.last_vote_epoch
-    }
-
     /// Returns whether any slot is being moved with CLUSTER SETSLOT.
     #[must_use]
-    pub fn is_moving_slots(&self) -> bool {
+    pub(crate) fn is_moving_slots(&self) -> bool {
         !(self.migrating.is_empty() && self.importing.is_empty())
     }
 
     /// Returns the node to which a slot is migrating.
     #[must_use]
-    pub fn migrating(&self, slot: Slot) -> Option<&Peer> {
+    pub(crate) fn migrating(&self, slot: Slot) -> Option<&Peer> {
         self.migrating
             .get(&slot)
             .and_then(|key| self.table.get(*key))
@@ -488,7 +482,7 @@ impl Cluster {
 
     /// Returns the node from which a slot is being imported.
     #[must_use]
-    pub fn importing(&self, slot: Slot) -> Option<&Peer> {
+    pub(crate) fn importing(&self, slot: Slot) -> Option<&Peer> {
         self.importing
             .get(&slot)
             .and_then(|key| self.table.get(*key))

@@ -1,7 +1,7 @@
 //! Connects the state machine in the module `cluster` with the server: passes on events of the cluster bus, and
 //! executes the actions that the state machine returns.
 
-pub mod moved_slots;
+mod moved_slots;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

@@ -23,7 +23,7 @@ const SAVE_FAILED: &str = "MISCONF Redis is configured to save RDB snapshots, bu
 
 /// Executes a command, or replies with an error. `command` is the command's entry in the command table, or `None` if
 /// the client has sent an unknown name.
-pub fn run(
+pub(crate) fn run(
     server: &mut Server,
     client: &mut Client,
     reply: &mut Reply,

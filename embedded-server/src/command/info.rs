@@ -32,7 +32,7 @@ const SECTIONS: &[(bool, Section)] = &[
 /// Formats the requested sections of INFO, or the default ones. `default`, `all` and `everything` stand for several
 /// sections, and unknown names are ignored.
 #[must_use]
-pub fn text(server: &Server, client: &Client, asked: &[Vec<u8>]) -> String {
+pub(crate) fn text(server: &Server, client: &Client, asked: &[Vec<u8>]) -> String {
     let has = |name: &str| asked.iter().any(|asked| asked == name.as_bytes());
     let (default, all) = (
         asked.is_empty() || has("default"),
@@ -91,7 +91,7 @@ impl Lines {
 
 /// Formats a size as Redis does, as in `512B`, `1.50K` or `2.00M`.
 #[must_use]
-pub fn human(bytes: u64) -> String {
+pub(crate) fn human(bytes: u64) -> String {
     const UNITS: [(u64, &str); 4] = [
         (1 << 40, "T"),
         (1 << 30, "G"),

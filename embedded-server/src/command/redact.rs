@@ -14,7 +14,7 @@ type FindSecrets = fn(&Arguments<'_>, &mut Vec<usize>);
 impl Command {
     /// The name and the arguments of a command, with passwords replaced.
     #[must_use]
-    pub fn public_words<'a>(&self, arguments: &Arguments<'a>) -> Vec<&'a [u8]> {
+    pub(crate) fn public_words<'a>(&self, arguments: &Arguments<'a>) -> Vec<&'a [u8]> {
         let mut words: Vec<&[u8]> = arguments.iter().collect();
         let find: FindSecrets = match self.full_name {
             "acl|setuser" => of_setuser,

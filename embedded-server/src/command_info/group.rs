@@ -57,7 +57,7 @@ impl Group {
 
     /// The ACL category that has the same commands as this group, if there is one.
     #[must_use]
-    pub const fn acl_category(self) -> Option<&'static str> {
+    pub(crate) const fn acl_category(self) -> Option<&'static str> {
         Some(match self {
             Self::Cluster | Self::Server => return None,
             Self::Generic => "keyspace",

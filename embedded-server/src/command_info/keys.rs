@@ -56,7 +56,7 @@ impl Keys {
 }
 
 /// A function that finds the keys of a command whose key positions depend on the arguments, and appends their positions.
-pub type FindKeys = fn(&Arguments<'_>, &mut Vec<usize>);
+pub(crate) type FindKeys = fn(&Arguments<'_>, &mut Vec<usize>);
 
 /// The function that finds the keys of `command`, if the command has the flag `movablekeys`.
 pub(super) fn finder(command: &str) -> Option<FindKeys> {

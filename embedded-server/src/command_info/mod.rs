@@ -18,11 +18,11 @@ use crate::resp::Arguments;
 
 pub(crate) use categories::CATEGORIES;
 pub(crate) use details::{Argument, Begin, Details, Find, KeySpec};
-pub use flags::Flags;
-pub use group::Group;
+pub(crate) use flags::Flags;
+pub(crate) use group::Group;
 pub(crate) use key_use::{flags_of_key, key_use};
-pub use keys::{FindKeys, Keys};
-pub use renamed::{RenameError, Renames};
+pub(crate) use keys::{FindKeys, Keys};
+pub(crate) use renamed::{RenameError, Renames};
 
 /// The Redis version that this server reports.
 pub(crate) const REDIS_VERSION: &str = "7.0.15";
@@ -36,7 +36,7 @@ const TEST_TEXT: &str = "fail\n  summary Panics\n  since 1.0.0\n  group server\n
 const TEST_TEXT: &str = "";
 
 /// The index of a command or subcommand in the command table. Statistics of commands are stored under this index.
-pub type CommandId = usize;
+pub(crate) type CommandId = usize;
 
 /// A command, or a subcommand such as `config|set`.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ pub struct Command {
 
 /// The table of all commands and subcommands.
 #[derive(Debug)]
-pub struct Table {
+pub(crate) struct Table {
     /// All commands, followed by all subcommands, indexed by [`CommandId`].
     commands: Vec<Command>,
     /// The number of commands in the table, not counting subcommands.
@@ -89,7 +89,7 @@ pub struct Table {
 /// The command table, which is created on first use.
 #[must_use]
 #[inline]
-pub fn table() -> &'static Table {
+pub(crate) fn table() -> &'static Table {
     static TABLE: OnceLock<Table> = OnceLock::new();
     TABLE.get_or_init(|| Table::new(read(&[TEXT, TEST_TEXT])))
 }
@@ -164,7 +164,7 @@ impl Table {
     /// Finds a command by its name. Case is ignored.
     #[must_use]
     #[inline]
-    pub fn find(&self, name: &[u8]) -> Option<&Command> {
+    pub(crate) fn find(&self, name: &[u8]) -> Option<&Command> {
         let mask = self.slots.len() - 1;
         let mut slot = hash(name);
         loop {
@@ -179,7 +179,7 @@ impl Table {
 
     /// Finds a subcommand of `container` by its name, such as `set` for `config`. Case is ignored.
     #[must_use]
-    pub fn find_subcommand(&self, container: &Command, name: &[u8]) -> Option<&Command> {
+    pub(crate) fn find_subcommand(&self, container: &Command, name: &[u8]) -> Option<&Command> {
         let subcommands = self.commands.get(container.subcommands.clone())?;
         subcommands
             .iter()
@@ -189,14 +189,14 @@ impl Table {
     /// The command or subcommand that a client calls with these `arguments`, which begin with its name.
     #[must_use]
     #[inline]
-    pub fn resolve(&self, arguments: &Arguments<'_>) -> Option<&Command> {
+    pub(crate) fn resolve(&self, arguments: &Arguments<'_>) -> Option<&Command> {
         Some(self.meant(self.find(&arguments[0])?, arguments))
     }
 
     /// The subcommand of `command` that the second word names, or `command` itself if there is no such subcommand.
     #[must_use]
     #[inline]
-    pub fn meant<'a>(&'a self, command: &'a Command, arguments: &Arguments<'_>) -> &'a Command {
+    pub(crate) fn meant<'a>(&'a self, command: &'a Command, arguments: &Arguments<'_>) -> &'a Command {
         let subcommand = arguments
             .get(1)
             .and_then(|name| self.find_subcommand(command, name));
@@ -205,19 +205,19 @@ impl Table {
 
     /// All commands, sorted by group, but not their subcommands.
     #[must_use]
-    pub fn top_level(&self) -> &[Command] {
+    pub(crate) fn top_level(&self) -> &[Command] {
         self.commands.get(..self.top_level).unwrap_or_default()
     }
 
     /// All commands and subcommands, indexed by [`CommandId`].
     #[must_use]
-    pub fn all(&self) -> &[Command] {
+    pub(crate) fn all(&self) -> &[Command] {
         &self.commands
     }
 
     /// The subcommands of the command `container`, such as those of CONFIG.
     #[must_use]
-    pub fn subcommands(&self, container: &Command) -> &[Command] {
+    pub(crate) fn subcommands(&self, container: &Command) -> &[Command] {
         self.commands
             .get(container.subcommands.clone())
             .unwrap_or_default()

@@ -35,7 +35,7 @@ pub struct Directive {
 impl Directive {
     /// Whether the value of the directive may consist of several words without quotes, as in `save 60 1000`.
     #[must_use]
-    pub fn takes_many_words(&self) -> bool {
+    pub(crate) fn takes_many_words(&self) -> bool {
         const NAMES: [&str; 3] = ["bind", "oom-score-adj-values", "replicaof"];
         let kinds = matches!(
             self.kind,

@@ -243,7 +243,7 @@ impl Config {
     ///
     /// # Errors
     /// See [`Config::set`].
-    pub fn set_raw(&mut self, name: &str, value: &[u8]) -> Result<(), ConfigError> {
+    pub(crate) fn set_raw(&mut self, name: &str, value: &[u8]) -> Result<(), ConfigError> {
         let (index, directive) =
             directives::find(name).ok_or_else(|| ConfigError::Unknown(name.to_owned()))?;
         self.store(index, directive, name, value)?;
@@ -280,7 +280,7 @@ impl Config {
     ///
     /// # Errors
     /// [`ConfigError`] if the command does not exist or the new name belongs to another one.
-    pub fn rename_command(&mut self, name: &[u8], to: &[u8]) -> Result<(), ConfigError> {
+    pub(crate) fn rename_command(&mut self, name: &[u8], to: &[u8]) -> Result<(), ConfigError> {
         let refused = |reason: RenameError| ConfigError::refused(RENAME, reason);
         self.renames.rename(name, to).map_err(refused)
     }

@@ -27,7 +27,7 @@ pub enum Access {
 
 /// The data for the replies of OBJECT IDLETIME, OBJECT FREQ and MEMORY USAGE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ObjectInfo {
+pub(crate) struct ObjectInfo {
     /// Milliseconds since the last access to the key, in the precision of the eviction policy, for example one tick of
     /// the LRU clock.
     pub idle_ms: u64,
@@ -39,7 +39,7 @@ pub struct ObjectInfo {
 
 /// The access data of a key that RESTORE can set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AccessData {
+pub(crate) enum AccessData {
     /// The option IDLETIME of RESTORE: milliseconds since the last access to the key. LFU policies ignore it.
     IdleMs(u64),
     /// The option FREQ of RESTORE: the LFU counter of the key. Only LFU policies use it.
@@ -170,7 +170,7 @@ impl Keyspace {
     }
 
     /// Returns the data for the replies of OBJECT and MEMORY USAGE. This does not count as an access to the key.
-    pub fn object_info(&mut self, db: Db, key: &[u8]) -> Option<ObjectInfo> {
+    pub(crate) fn object_info(&mut self, db: Db, key: &[u8]) -> Option<ObjectInfo> {
         let number = self.number(db);
         let spot = self.locate_for_read(number, key)?;
         let entry = self.dicts[number].entry(spot)?;
@@ -178,7 +178,7 @@ impl Keyspace {
     }
 
     /// Returns the data for the replies of OBJECT and MEMORY USAGE, for a key that the caller has already looked up.
-    pub fn info_of(&self, entry: &Entry<'_>) -> ObjectInfo {
+    pub(crate) fn info_of(&self, entry: &Entry<'_>) -> ObjectInfo {
         let history = self.evictor.history(entry.0.access());
         let modelled = self.modelled.as_ref();
         let modelled = modelled.and_then(|memory| memory.of_entry(&self.dicts, entry));
@@ -191,7 +191,7 @@ impl Keyspace {
 
     /// Returns a random key of `db`, or `None` if there is none. While expiration is paused the key may be an expired one, since
     /// there might be no other.
-    pub fn random_key(&mut self, db: Db) -> Option<Entry<'_>> {
+    pub(crate) fn random_key(&mut self, db: Db) -> Option<Entry<'_>> {
         let number = self.number(db);
         loop {
             let drawn = self.dicts[number].random(false, self.evictor.rng())?;

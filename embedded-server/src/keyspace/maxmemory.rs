@@ -54,7 +54,7 @@ impl Keyspace {
 
     /// Returns for how many milliseconds memory has been above `maxmemory` without interruption, 0 if it is not
     /// (`current_eviction_exceeded_time` in INFO).
-    pub fn eviction_exceeded_ms(&self) -> u64 {
+    pub(crate) fn eviction_exceeded_ms(&self) -> u64 {
         self.exceeded_since_ms.map_or(0, |since_ms| {
             u64::try_from(self.now_ms - since_ms).unwrap_or(0)
         })

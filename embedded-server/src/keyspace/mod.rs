@@ -27,7 +27,7 @@ mod defragmentation;
 mod dict;
 mod entry;
 mod entry_ref;
-pub mod event_classes;
+pub(crate) mod event_classes;
 mod expire;
 mod hash_table;
 mod journal;
@@ -56,11 +56,11 @@ use eviction::{Evictor, KeyRef, Rng};
 
 pub use entry_ref::{Entry, Value, WrongType};
 pub use journal::KeyNote;
-pub use lookup::{Access, AccessData, ObjectInfo};
+pub use lookup::Access;
+pub(crate) use lookup::{AccessData, ObjectInfo};
 pub use maxmemory::OutOfMemory;
 pub use removed_keys::{RemovalReason, RemovedKey};
 pub use settings::{Counters, Settings};
-pub use slot_index::SlotOf;
 pub use snapshot_iterator::SnapshotId;
 pub use write::{Expiry, WriteOutcome};
 
@@ -179,12 +179,12 @@ impl Keyspace {
 
     /// Lets no key expire until the next call of [`Keyspace::set_now_ms`]. A replica calls this before it executes
     /// commands from its master, because only the master decides when a key expires.
-    pub fn suspend_expiration(&mut self) {
+    pub(crate) fn suspend_expiration(&mut self) {
         self.horizon_ms = i64::MIN;
     }
 
     /// Returns whether a command that sets this expiration time, such as EXPIRE, must delete the key at once instead.
-    pub fn expires_at_once(&self, deadline_ms: i64) -> bool {
+    pub(crate) fn expires_at_once(&self, deadline_ms: i64) -> bool {
         deadline_ms <= self.horizon_ms
     }
 
@@ -223,36 +223,36 @@ impl Keyspace {
 
     /// Sets whether commands leave the last access time of keys unchanged, as after CLIENT NO-TOUCH. The server calls
     /// this method before each command.
-    pub fn set_no_touch(&mut self, on: bool) {
+    pub(crate) fn set_no_touch(&mut self, on: bool) {
         self.no_touch = on;
     }
 
     /// Turns the active expire cycle on or off (DEBUG SET-ACTIVE-EXPIRE). It is on by default.
-    pub fn set_active_expiry(&mut self, on: bool) {
+    pub(crate) fn set_active_expiry(&mut self, on: bool) {
         self.active_expiry = on;
     }
 
     /// Returns whether the active expire cycle is on.
     #[must_use]
-    pub fn has_active_expiry(&self) -> bool {
+    pub(crate) fn has_active_expiry(&self) -> bool {
         self.active_expiry
     }
 
     /// Pauses expiration and eviction if `on` is true, as for CLIENT PAUSE, and otherwise resumes them. During the
     /// pause, expired keys are hidden but not removed. Writes that are still executed do remove the expired keys that
     /// they find, and may exceed `maxmemory`.
-    pub fn pause_expiration_and_eviction(&mut self, on: bool) {
+    pub(crate) fn pause_expiration_and_eviction(&mut self, on: bool) {
         self.is_expiration_paused = on;
     }
 
     /// Sets whether no keys are evicted. The server checks the memory for a transaction or a script as a whole, and then all of
     /// its commands must succeed.
-    pub fn set_ignore_maxmemory(&mut self, on: bool) {
+    pub(crate) fn set_ignore_maxmemory(&mut self, on: bool) {
         self.ignores_maxmemory = on;
     }
 
     /// Sets how many bytes of memory outside the keyspace, for example client buffers, count towards `maxmemory`.
-    pub fn set_outside_memory(&mut self, bytes: u64) {
+    pub(crate) fn set_outside_memory(&mut self, bytes: u64) {
         self.outside_memory = bytes;
     }
 
@@ -313,7 +313,7 @@ impl Keyspace {
 
     /// Returns the mean TTL of the keys in `db` in milliseconds, as the active expire cycle estimates it (`avg_ttl` in INFO), or
     /// 0 if it is unknown.
-    pub fn average_ttl_ms(&self, db: Db) -> u64 {
+    pub(crate) fn average_ttl_ms(&self, db: Db) -> u64 {
         self.dict(db).average_ttl_ms
     }
 
@@ -465,7 +465,7 @@ impl Keyspace {
 
     /// Tells the eviction policy that a command has changed the value or the expiration time of a key, if the policy needs to know.
     #[inline]
-    pub fn note_modification(&mut self, db: Db, key: &[u8]) {
+    pub(crate) fn note_modification(&mut self, db: Db, key: &[u8]) {
         if self.notes_modifications {
             self.modified(db, key);
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::{Db, Keyspace};
 
 /// A function that returns the hash slot of a key.
-pub type SlotOf = fn(&[u8]) -> u16;
+pub(crate) type SlotOf = fn(&[u8]) -> u16;
 
 /// The index of the keys by hash slot. It contains, for each hash slot, the 8-byte hashes of the keys.
 #[derive(Clone)]
@@ -59,21 +59,21 @@ impl SlotIndex {
 /// Methods that find keys by hash slot. Cluster mode uses only database 0.
 impl Keyspace {
     /// Creates the index of the keys by hash slot, which cluster mode needs. The keyspace must be empty.
-    pub fn enable_slot_index(&mut self, slots: u16, slot_of: SlotOf) {
+    pub(crate) fn enable_slot_index(&mut self, slots: u16, slot_of: SlotOf) {
         let number = self.number(Db::ZERO);
         self.dicts[number].by_slot = Some(Box::new(SlotIndex::new(slots, slot_of)));
     }
 
     /// Returns the number of keys in a hash slot, including expired keys that were not removed yet, or 0 outside
     /// cluster mode.
-    pub fn count_in_slot(&self, slot: u16) -> usize {
+    pub(crate) fn count_in_slot(&self, slot: u16) -> usize {
         let index = self.dict(Db::ZERO).by_slot.as_ref();
         let hashes = index.and_then(|index| index.of(slot));
         hashes.map_or(0, BTreeSet::len)
     }
 
     /// Returns up to `most` keys that belong to a hash slot.
-    pub fn keys_in_slot(&self, slot: u16, most: usize) -> Vec<Box<[u8]>> {
+    pub(crate) fn keys_in_slot(&self, slot: u16, most: usize) -> Vec<Box<[u8]>> {
         let dict = self.dict(Db::ZERO);
         let index = dict.by_slot.as_ref();
         let hashes = index.and_then(|index| index.of(slot));

@@ -160,7 +160,7 @@ impl Keyspace {
     }
 
     /// Ends a snapshot, whether all its keys were written or not.
-    pub fn end_snapshot(&mut self, id: SnapshotId) {
+    pub(crate) fn end_snapshot(&mut self, id: SnapshotId) {
         self.snapshots.retain(|snapshot| snapshot.id != id);
     }
 

@@ -111,7 +111,7 @@ impl Keyspace {
     /// # Errors
     /// [`WrongType`] if the value is not a string, or an error of `change`.
     /// The key is then unchanged.
-    pub fn update_string<'t, E: From<WrongType>>(
+    pub(crate) fn update_string<'t, E: From<WrongType>>(
         &mut self,
         db: Db,
         key: &[u8],
@@ -416,7 +416,7 @@ impl Keyspace {
     }
 
     /// Sets the idle time or the LFU counter that RESTORE received for a key. Returns whether the key exists.
-    pub fn restore_access(&mut self, db: Db, key: &[u8], data: AccessData) -> bool {
+    pub(crate) fn restore_access(&mut self, db: Db, key: &[u8], data: AccessData) -> bool {
         let number = self.number(db);
         let (hash, Some(spot)) = self.locate(number, key) else {
             return false;

@@ -1,3 +1,3 @@
 //! Shutting a server down.
 
-pub mod shutdown;
+pub(crate) mod shutdown;

@@ -93,7 +93,7 @@ impl Server {
 
     /// How much longer a shutdown waits for replicas, in milliseconds. `None` if the server is not shutting down.
     #[must_use]
-    pub fn shutdown_in_ms(&self) -> Option<i64> {
+    pub(crate) fn shutdown_in_ms(&self) -> Option<i64> {
         let shutdown = self.shutdown.as_ref();
         shutdown.map(|shutdown| (shutdown.deadline_ms - self.now_ms).max(0))
     }

@@ -25,7 +25,7 @@ pub(crate) struct AlreadyRewriting;
 impl Server {
     /// Whether the append-only file is being rewritten.
     #[must_use]
-    pub fn is_rewriting(&self) -> bool {
+    pub(crate) fn is_rewriting(&self) -> bool {
         let running = self.saving.under_way.as_ref();
         let is_rewrite = |purpose| matches!(purpose, Purpose::BaseFile(_));
         self.append_only.is_adopting || running.is_some_and(|save| is_rewrite(save.purpose))

@@ -4,6 +4,6 @@ pub(crate) mod aof_rewrite;
 pub(crate) mod aof_writer;
 pub(crate) mod append_only;
 pub(crate) mod manifest;
-pub mod rdb_save;
-pub mod snapshot;
+pub(crate) mod rdb_save;
+pub(crate) mod snapshot;
 mod snapshot_commands;

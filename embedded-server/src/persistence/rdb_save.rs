@@ -123,7 +123,7 @@ pub enum FileLoadError {
 
 /// Why a background save cannot start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub enum AlreadySaving {
+pub(crate) enum AlreadySaving {
     /// A background save is already running.
     #[error("Background save already in progress")]
     Saving,
@@ -137,7 +137,7 @@ pub enum AlreadySaving {
 impl Server {
     /// The path of the RDB file.
     #[must_use]
-    pub fn data_file(&self) -> PathBuf {
+    pub(crate) fn data_file(&self) -> PathBuf {
         self.config.path_in_dir("dbfilename")
     }
 
@@ -165,7 +165,7 @@ impl Server {
     ///
     /// # Errors
     /// [`AlreadySaving`] if a background save is running.
-    pub fn save_in_background(&mut self) -> Result<(), AlreadySaving> {
+    pub(crate) fn save_in_background(&mut self) -> Result<(), AlreadySaving> {
         match &self.saving.under_way {
             Some(save) if save.purpose == Purpose::DataFile => return Err(AlreadySaving::Saving),
             Some(_) => return Err(AlreadySaving::Rewriting),

@@ -34,7 +34,7 @@ pub fn encode(value: View<'_>, compress: bool) -> Vec<u8> {
 }
 
 /// Returns the FUNCTION DUMP payload of function libraries. `codes` are their source codes.
-pub fn encode_functions<'a>(codes: impl Iterator<Item = &'a [u8]>, compress: bool) -> Vec<u8> {
+pub(crate) fn encode_functions<'a>(codes: impl Iterator<Item = &'a [u8]>, compress: bool) -> Vec<u8> {
     let mut output = ByteWriter::new(compress);
     for code in codes {
         output.byte(opcode::FUNCTION);
@@ -47,7 +47,7 @@ pub fn encode_functions<'a>(codes: impl Iterator<Item = &'a [u8]>, compress: boo
 ///
 /// # Errors
 /// The same as for [`decode`], and [`PayloadError::NoFunction`].
-pub fn decode_functions(payload: &[u8]) -> Result<Vec<Vec<u8>>, PayloadError> {
+pub(crate) fn decode_functions(payload: &[u8]) -> Result<Vec<Vec<u8>>, PayloadError> {
     let checksum_holds = |checked: &[u8], checksum| checksum == crc64::checksum(checked);
     let (body, _) = open_envelope(payload, checksum_holds).ok_or(PayloadError::Envelope)?;
     let mut input = ByteReader::new(body);
@@ -70,7 +70,7 @@ fn close(mut output: ByteWriter, version: u16) -> Vec<u8> {
 
 /// Returns the length in bytes of the encoded value in its DUMP payload, without the type byte, version and checksum.
 #[must_use]
-pub fn serialized_len(value: View<'_>, compress: bool) -> usize {
+pub(crate) fn serialized_len(value: View<'_>, compress: bool) -> usize {
     body(value, compress).bytes.len() - 1
 }
 
@@ -97,7 +97,7 @@ pub fn decode(payload: &[u8], limits: &Limits) -> Result<Value, PayloadError> {
 ///
 /// # Errors
 /// The same as for [`decode`].
-pub fn decode_unchecked(payload: &[u8], limits: &Limits) -> Result<Value, PayloadError> {
+pub(crate) fn decode_unchecked(payload: &[u8], limits: &Limits) -> Result<Value, PayloadError> {
     decode_if(payload, limits, |_, _| true)
 }
 

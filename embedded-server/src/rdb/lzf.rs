@@ -17,7 +17,7 @@ const DISTANCE_MAX: usize = 8_192;
 const TABLE_BITS: u32 = 16;
 
 /// Decompresses data whose original length is `length`. Returns `None` if the data is invalid or has another length.
-pub fn decompress(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
+pub(crate) fn decompress(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
     // A copy of 264 bytes needs three bytes. A `length` beyond this ratio is wrong, and must not cause a large allocation.
     if length / COPY_MAX > compressed.len() {
         return None;
@@ -65,7 +65,7 @@ fn copy_back(output: &mut Vec<u8>, distance: usize, mut count: usize) -> Option<
 }
 
 /// Compresses `input`. Returns `None` if the compressed data does not fit into `limit` bytes.
-pub fn compress(input: &[u8], limit: usize) -> Option<Vec<u8>> {
+pub(crate) fn compress(input: &[u8], limit: usize) -> Option<Vec<u8>> {
     TABLE.with_borrow_mut(|table| compress_with(table, input, limit))
 }
 

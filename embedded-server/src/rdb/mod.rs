@@ -14,7 +14,7 @@
 
 pub mod crc64;
 pub mod dump_payload;
-pub mod lzf;
+mod lzf;
 pub mod reader;
 pub mod writer;
 

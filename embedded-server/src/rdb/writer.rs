@@ -169,7 +169,7 @@ impl Writer {
 
     /// Returns how many bytes of the file were written but not yet taken with [`Writer::take`].
     #[must_use]
-    pub fn pending_bytes(&self) -> usize {
+    pub(crate) fn pending_bytes(&self) -> usize {
         self.output.bytes.len()
     }
 
@@ -184,7 +184,7 @@ impl Writer {
     }
 
     /// Writes a record with information about the RDB file, such as the version of the server.
-    pub fn auxiliary(&mut self, name: &str, value: &str) {
+    pub(crate) fn auxiliary(&mut self, name: &str, value: &str) {
         self.output.byte(opcode::AUXILIARY);
         string::write(&mut self.output, name.as_bytes());
         string::write(&mut self.output, value.as_bytes());

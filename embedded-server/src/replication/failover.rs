@@ -12,7 +12,7 @@ use crate::server::replication_state::{Failover, Master};
 
 /// The arguments of the FAILOVER command.
 #[derive(Debug, Default)]
-pub struct Request {
+pub(crate) struct Request {
     /// TO: the replica that becomes the master.
     pub target: Option<Master>,
     /// TIMEOUT: how long the replica may take to catch up.
@@ -23,7 +23,7 @@ pub struct Request {
 
 /// Why a failover cannot start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub enum FailoverError {
+pub(crate) enum FailoverError {
     /// Another FAILOVER command is still in progress.
     #[error("FAILOVER already in progress.")]
     UnderWay,

@@ -16,7 +16,8 @@ use crate::server::client::{Client, Close};
 use crate::server::replication_state::Position;
 use crate::server::{Server, hexadecimal};
 
-pub use failover::{FailoverError, Request as FailoverRequest};
+pub(crate) use failover::Request as FailoverRequest;
+pub(crate) use failover::FailoverError;
 
 use crate::server::replication_state::{Master, ReplicaState};
 
@@ -127,7 +128,7 @@ impl Server {
     /// Whether there are too few healthy replicas for writes, according to `min-replicas-to-write` and `min-replicas-max-lag`.
     #[must_use]
     #[inline]
-    pub fn lacks_replicas(&self) -> bool {
+    pub(crate) fn lacks_replicas(&self) -> bool {
         self.healthy_replicas().is_some_and(|healthy| {
             healthy < self.config.min_replicas_to_write && self.replication.master.is_none()
         })

@@ -52,7 +52,7 @@ impl Waiting for Wait {
 impl Server {
     /// The number of replicas that have acknowledged the replication offset `offset`.
     #[must_use]
-    pub fn replicas_at(&self, offset: u64) -> usize {
+    fn replicas_at(&self, offset: u64) -> usize {
         self.replicas()
             .filter(|(_, replica)| replica.acknowledged >= offset)
             .count()

@@ -138,7 +138,7 @@ impl<'a> Arguments<'a> {
     /// inline commands, and for commands with ten or more arguments or with a name of ten or more bytes.
     #[must_use]
     #[inline]
-    pub fn as_sent(&self) -> Option<&'a [u8]> {
+    pub(crate) fn as_sent(&self) -> Option<&'a [u8]> {
         let (first, last) = (self.spans.first()?, self.spans.last()?);
         let digit = |number: usize| u8::try_from(number).ok().filter(|number| *number < 10);
         let (count, name) = (digit(self.len())?, digit(first.end - first.start)?);
@@ -284,7 +284,7 @@ impl Batch {
 
     /// Returns the offset in the input after the last byte of the command at `index`.
     #[must_use]
-    pub fn byte_end(&self, index: usize) -> Option<usize> {
+    pub(crate) fn byte_end(&self, index: usize) -> Option<usize> {
         self.byte_ends.get(index).copied()
     }
 

@@ -91,7 +91,7 @@ impl Reply {
 
     /// Sets the maximum size of the output buffer in bytes, from `client-output-buffer-limit`. The server closes a
     /// connection whose buffer is larger.
-    pub fn set_limit(&mut self, bytes: usize) {
+    pub(crate) fn set_limit(&mut self, bytes: usize) {
         self.limit = bytes;
     }
 
@@ -168,7 +168,7 @@ impl Reply {
     /// Returns the error code (`ERR`, `WRONGTYPE`, `OOM`...) of the latest error reply, or `None` if there was no error
     /// reply since the last call.
     #[inline]
-    pub fn take_error_code(&mut self) -> Option<&[u8]> {
+    pub(crate) fn take_error_code(&mut self) -> Option<&[u8]> {
         let start = self.error_at.take()? + 1;
         let line = self.out.get(start..)?;
         let end = line
@@ -208,7 +208,7 @@ impl Reply {
     }
 
     /// Like [`Reply::error`], for a text that may not be UTF-8.
-    pub fn error_bytes(&mut self, text: &[u8]) {
+    pub(crate) fn error_bytes(&mut self, text: &[u8]) {
         self.error_at = Some(self.out.len());
         self.out.push(b'-');
         self.one_line(text);
@@ -294,7 +294,7 @@ impl Reply {
 
     /// Writes a bulk string, or a null if `bytes` is `None`.
     #[inline]
-    pub fn bulk_or_null(&mut self, bytes: Option<&[u8]>) {
+    pub(crate) fn bulk_or_null(&mut self, bytes: Option<&[u8]>) {
         match bytes {
             Some(bytes) => self.bulk(bytes),
             None => self.null(),
@@ -311,7 +311,7 @@ impl Reply {
     }
 
     /// Writes a null in place of an array: `*-1`, or `_` in RESP3.
-    pub fn null_array(&mut self) {
+    pub(crate) fn null_array(&mut self) {
         match self.protocol {
             Protocol::Resp2 => self.raw(b"*-1\r\n"),
             Protocol::Resp3 => self.raw(b"_\r\n"),
@@ -350,7 +350,7 @@ impl Reply {
     }
 
     /// Starts an array or map whose length is not known yet. The caller writes its elements next.
-    pub fn defer_array(&mut self) -> Deferred {
+    pub(crate) fn defer_array(&mut self) -> Deferred {
         Deferred(self.out.len())
     }
 
@@ -359,7 +359,7 @@ impl Reply {
         clippy::needless_pass_by_value,
         reason = "spent: an array is finished once"
     )]
-    pub fn finish_array(&mut self, at: Deferred, len: usize) {
+    pub(crate) fn finish_array(&mut self, at: Deferred, len: usize) {
         self.finish(at.0, b'*', len);
     }
 
@@ -369,7 +369,7 @@ impl Reply {
         clippy::needless_pass_by_value,
         reason = "spent: a map is finished once"
     )]
-    pub fn finish_map(&mut self, at: Deferred, len: usize) {
+    pub(crate) fn finish_map(&mut self, at: Deferred, len: usize) {
         let kind = if self.is_resp3() { b'%' } else { b'*' };
         self.finish(at.0, kind, len);
     }
@@ -391,14 +391,14 @@ impl Reply {
     }
 
     /// Writes a floating-point number with up to 17 decimal places. RESP2 clients receive a bulk string.
-    pub fn exact_double(&mut self, value: f64) {
+    pub(crate) fn exact_double(&mut self, value: f64) {
         let text = format!("{value:.17}");
         let text = text.trim_end_matches('0').trim_end_matches('.');
         self.typed_text(b',', text.as_bytes());
     }
 
     /// Writes a boolean. RESP2 clients receive the integer 1 or 0.
-    pub fn boolean(&mut self, value: bool) {
+    pub(crate) fn boolean(&mut self, value: bool) {
         match (self.protocol, value) {
             (Protocol::Resp2, _) => self.integer(i64::from(value)),
             (Protocol::Resp3, true) => self.raw(b"#t\r\n"),
@@ -407,7 +407,7 @@ impl Reply {
     }
 
     /// Writes a verbatim string with its format (`txt` or `mkd`). RESP2 clients receive a bulk string.
-    pub fn verbatim(&mut self, format: &[u8; 3], text: &[u8]) {
+    pub(crate) fn verbatim(&mut self, format: &[u8; 3], text: &[u8]) {
         match self.protocol {
             Protocol::Resp2 => self.bulk(text),
             Protocol::Resp3 => {
@@ -420,7 +420,7 @@ impl Reply {
     }
 
     /// Writes a big number from its decimal digits. RESP2 clients receive a bulk string.
-    pub fn big_number(&mut self, digits: &str) {
+    pub(crate) fn big_number(&mut self, digits: &str) {
         self.typed_text(b'(', digits.as_bytes());
     }
 

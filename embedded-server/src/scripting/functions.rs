@@ -71,7 +71,7 @@ impl Libraries {
 
     /// The number of functions in all libraries.
     #[must_use]
-    pub fn functions_len(&self) -> usize {
+    pub(crate) fn functions_len(&self) -> usize {
         self.functions.len()
     }
 

@@ -253,7 +253,7 @@ impl AppendOnly {
 
     /// The number of bytes that the writing thread has not been given yet.
     #[must_use]
-    pub fn unsent_bytes(&self) -> usize {
+    pub(crate) fn unsent_bytes(&self) -> usize {
         self.unsent.len()
     }
 

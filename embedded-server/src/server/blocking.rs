@@ -18,7 +18,7 @@ use crate::server::context::Context;
 
 /// What a blocked client does once a key that it waits for has data. Each kind of blocking command has its own
 /// implementation.
-pub trait Waiting {
+pub(crate) trait Waiting {
     /// Tries to execute the blocked client's command with `key`, which has changed. If the key has enough data, writes
     /// the reply and returns `true`.
     fn serve(&mut self, context: &mut Context<'_>, key: &[u8]) -> bool;
@@ -56,7 +56,7 @@ struct Wait {
 
 /// Why a client stops waiting although none of its keys has data. The reason determines the client's reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unblocked<'a> {
+pub(crate) enum Unblocked<'a> {
     /// The timeout has passed, CLIENT UNBLOCK was called, or WAIT is complete. The client gets the reply for a timeout,
     /// such as null.
     TimedOut,
@@ -98,7 +98,7 @@ impl Blocked {
 
     /// The number of blocked clients with a timeout.
     #[must_use]
-    pub fn with_deadline(&self) -> usize {
+    pub(crate) fn with_deadline(&self) -> usize {
         self.deadlines.len()
     }
 
@@ -109,16 +109,10 @@ impl Blocked {
 
     /// The clients that are blocked until a key has data, by their slots in the registry of clients, each with the
     /// first key that it waits for.
-    pub fn first_keys(&self) -> impl Iterator<Item = (usize, &[u8])> {
+    pub(crate) fn first_keys(&self) -> impl Iterator<Item = (usize, &[u8])> {
         self.waits
             .iter()
             .filter_map(|(slot, wait)| Some((*slot, wait.keys.first()?.as_ref())))
-    }
-
-    /// When the next blocked client times out, in milliseconds since the Unix epoch.
-    #[must_use]
-    pub fn next_deadline_ms(&self) -> Option<i64> {
-        self.deadlines.first().map(|(at, _)| *at)
     }
 
     /// Reports that a key has changed, so that the clients that wait for this key are served at the end of the running
@@ -131,7 +125,7 @@ impl Blocked {
     }
 
     /// Reports every key of a database as changed, since SWAPDB or FLUSHDB has replaced its contents.
-    pub fn signal_all(&mut self, db: Db) {
+    pub(crate) fn signal_all(&mut self, db: Db) {
         let keys = self.queues.keys().filter(|(of, _)| *of == db);
         for key in keys.cloned().collect::<Vec<_>>() {
             self.note_ready(key);
@@ -209,7 +203,7 @@ impl Blocked {
 impl Context<'_> {
     /// Blocks the client until one of `keys` has data, or until `deadline_ms`, in milliseconds since the Unix epoch;
     /// `None` means no timeout. The command handler that calls this must not write a reply.
-    pub fn block(
+    pub(crate) fn block(
         &mut self,
         keys: Vec<Box<[u8]>>,
         deadline_ms: Option<i64>,
@@ -243,7 +237,7 @@ impl Server {
     /// Serves the blocked clients that wait for keys which have changed. This must be called at the end of each
     /// command.
     #[inline]
-    pub fn serve_blocked(&mut self) {
+    pub(crate) fn serve_blocked(&mut self) {
         while let Some((db, key)) = self.blocked.ready.pop_front() {
             self.serve_key(db, &key);
         }
@@ -295,7 +289,7 @@ impl Server {
     }
 
     /// Unblocks a client although none of its keys has data. Returns whether the client was blocked.
-    pub fn unblock(&mut self, slot: usize, how: Unblocked<'_>) -> bool {
+    pub(crate) fn unblock(&mut self, slot: usize, how: Unblocked<'_>) -> bool {
         let Some(mut client) = self.clients.take(slot) else {
             return false;
         };
@@ -315,7 +309,7 @@ impl Server {
     }
 
     /// Unblocks the clients whose timeout has passed.
-    pub fn unblock_due(&mut self) {
+    pub(crate) fn unblock_due(&mut self) {
         let due = (self.now_ms.saturating_add(1), 0);
         let slots: Vec<usize> = self
             .blocked

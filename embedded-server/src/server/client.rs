@@ -23,7 +23,7 @@ use crate::server::replication_state::{Announced, ReplicaState};
 use crate::server::transaction::{Transaction, WatchedKey};
 
 /// A client ID, which is never reused.
-pub type ClientId = u64;
+pub(crate) type ClientId = u64;
 
 /// How many bytes of a long reply are added to the output buffer at a time; see [`PendingReply`].
 const SLICE_BYTES: usize = 64 * 1024;
@@ -302,7 +302,7 @@ impl Client {
     /// Appends bytes to the client's output buffer, unless the connection is about to be closed. If the client is not
     /// the one whose command is running, call [`Client::wake`] afterwards.
     #[inline]
-    pub fn send_later(&mut self, bytes: &[u8]) {
+    pub(crate) fn send_later(&mut self, bytes: &[u8]) {
         if self.close != Close::Now {
             self.output.push(bytes);
         }
@@ -310,7 +310,7 @@ impl Client {
 
     /// Appends `bytes`, except for the first `skipped` bytes, to the client's output buffer. The memory is moved and
     /// not copied.
-    pub fn take_over(&mut self, bytes: Vec<u8>, skipped: usize) {
+    pub(crate) fn take_over(&mut self, bytes: Vec<u8>, skipped: usize) {
         if self.close != Close::Now {
             self.output.append(bytes, skipped);
         }
@@ -339,7 +339,7 @@ impl Client {
     /// How many bytes of replies the output buffer still has room for.
     #[must_use]
     #[inline]
-    pub fn reply_bytes_max(&self, limits: &OutputLimits) -> usize {
+    pub(crate) fn reply_bytes_max(&self, limits: &OutputLimits) -> usize {
         match usize::try_from(limits.of(self.class()).hard_bytes) {
             Ok(0) | Err(_) => REPLY_BYTES_MAX,
             Ok(hard_bytes) => hard_bytes.saturating_sub(self.output.len()),
@@ -390,7 +390,7 @@ impl Client {
 
     /// Whether the client is neither a replica nor the connection to the master.
     #[must_use]
-    pub fn is_ordinary(&self) -> bool {
+    pub(crate) fn is_ordinary(&self) -> bool {
         !self.is_master && self.replica.is_none()
     }
 
@@ -409,7 +409,7 @@ impl Client {
 
     /// Stores the waker of the task that serves the client's connection.
     #[inline]
-    pub fn set_waker(&mut self, waker: &Waker) {
+    pub(crate) fn set_waker(&mut self, waker: &Waker) {
         if !self
             .waker
             .as_ref()

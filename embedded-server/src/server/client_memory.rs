@@ -7,7 +7,7 @@ const FREE_BYTES: usize = 24 * 1024;
 /// The memory of all clients together, except for replicas and the connection to the master, since neither
 /// `maxmemory-clients` nor `maxmemory` applies to them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ClientMemory {
+pub(crate) struct ClientMemory {
     /// The memory of all ordinary clients in bytes, which `maxmemory-clients` limits.
     pub bytes: usize,
     /// The part of the clients' memory that counts against `maxmemory`, in bytes.

@@ -7,10 +7,10 @@ use crate::server::client::Client;
 
 /// Executes one command. `arguments` begins with the command's name as the client sent it; for a subcommand such as
 /// CONFIG GET, the first two arguments are `CONFIG` and `GET`.
-pub type Handler = fn(&mut Context<'_>, &Arguments<'_>);
+pub(crate) type Handler = fn(&mut Context<'_>, &Arguments<'_>);
 
 /// The state that a [`Handler`] works on: the server, the client that sent the command, and the reply.
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     /// The server that executes the command.
     pub server: &'a mut Server,
     /// The client that sent the command.
@@ -44,7 +44,7 @@ impl Context<'_> {
 
     /// The database that the client has selected.
     #[must_use]
-    pub fn db(&self) -> Db {
+    pub(crate) fn db(&self) -> Db {
         self.client.db
     }
 

@@ -48,7 +48,7 @@ impl FullSync {
 
     /// Whether the master has not begun the snapshot yet.
     #[must_use]
-    pub fn is_delayed(&self) -> bool {
+    pub(crate) fn is_delayed(&self) -> bool {
         matches!(self.stage, Stage::Delayed { .. })
     }
 

@@ -11,7 +11,7 @@ const CHANNEL: &[u8] = b"__redis__:invalidate";
 impl Server {
     /// Records that a client has read `keys` if its options of CLIENT TRACKING ask for that, so that it is told when
     /// they change.
-    pub fn track_reads<'k>(&mut self, client: &Client, keys: impl Iterator<Item = &'k [u8]>) {
+    pub(crate) fn track_reads<'k>(&mut self, client: &Client, keys: impl Iterator<Item = &'k [u8]>) {
         let is_tracked = match (
             self.tracking.of(client.id).map(|options| options.mode),
             client.caching,
@@ -65,7 +65,7 @@ impl Server {
     /// Tells the clients in broadcast mode which keys the last command has changed. To be called at the end of each
     /// command.
     #[inline]
-    pub fn flush_invalidations(&mut self) {
+    pub(crate) fn flush_invalidations(&mut self) {
         if !self.tracking.changed.is_empty() {
             self.broadcast();
         }
@@ -90,7 +90,7 @@ impl Server {
     }
 
     /// Tells every tracking client to drop its whole cache, since a database was emptied.
-    pub fn invalidate_all(&mut self) {
+    pub(crate) fn invalidate_all(&mut self) {
         self.tracking.clear_readers();
         let mut clients: Vec<ClientId> = self.tracking.clients.keys().copied().collect();
         clients.sort_unstable();

@@ -1,67 +1,47 @@
 //! The state of one server, as handlers and connections share it. Each server runs on one thread.
 
-#[doc(hidden)]
-pub mod append_only_state;
-#[doc(hidden)]
-pub mod blocking;
+pub(crate) mod append_only_state;
+pub(crate) mod blocking;
 pub(crate) mod busy_script;
-#[doc(hidden)]
-pub mod client;
-#[doc(hidden)]
-pub mod client_memory;
-#[doc(hidden)]
-pub mod cluster_state;
-#[doc(hidden)]
-pub mod context;
+pub(crate) mod client;
+mod client_memory;
+pub(crate) mod cluster_state;
+pub(crate) mod context;
 mod evict_clients;
 mod expire_fields;
 pub mod fault_injection;
-#[doc(hidden)]
-pub mod field_expiry;
-#[doc(hidden)]
-pub mod full_sync_state;
+pub(crate) mod field_expiry;
+pub(crate) mod full_sync_state;
 pub(crate) mod function_libraries;
 mod invalidate;
 mod key_observer;
-#[doc(hidden)]
-pub mod latency_histogram;
-#[doc(hidden)]
-pub mod latency_monitor;
+pub(crate) mod latency_histogram;
+pub(crate) mod latency_monitor;
 pub(crate) mod listen;
 mod memory_like;
 pub(crate) mod migrate_connection;
 mod modelled_clients;
 pub(crate) mod nodes_conf_file;
-#[doc(hidden)]
-pub mod output_buffer;
-#[doc(hidden)]
-pub mod pause;
+pub(crate) mod output_buffer;
+pub(crate) mod pause;
 mod pause_clients;
 pub(crate) mod pending_reply;
-#[doc(hidden)]
-pub mod persistence_state;
+pub(crate) mod persistence_state;
 pub(crate) mod propagate;
 mod propagation_state;
-#[doc(hidden)]
-pub mod pubsub;
-#[doc(hidden)]
-pub mod replication_state;
+pub(crate) mod pubsub;
+pub(crate) mod replication_state;
 #[doc(hidden)]
 pub mod script_observer;
-#[doc(hidden)]
-pub mod shutdown_state;
+pub(crate) mod shutdown_state;
 mod skipped_time;
 #[doc(hidden)]
 pub mod slot_migration_state;
-#[doc(hidden)]
-pub mod slowlog;
-#[doc(hidden)]
-pub mod stats;
+pub(crate) mod slowlog;
+pub(crate) mod stats;
 pub(crate) mod tls;
-#[doc(hidden)]
-pub mod tracking;
-#[doc(hidden)]
-pub mod transaction;
+pub(crate) mod tracking;
+pub(crate) mod transaction;
 pub(crate) mod users;
 mod writable_replica;
 

@@ -7,7 +7,7 @@ use crate::cluster::SlotSet;
 
 /// Which commands CLIENT PAUSE postpones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PauseMode {
+pub(crate) enum PauseMode {
     /// Only commands that change keys or may be sent to replicas are postponed.
     Writes,
     /// All commands are postponed.

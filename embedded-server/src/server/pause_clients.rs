@@ -6,19 +6,19 @@ use crate::server::pause::PauseMode;
 
 impl Server {
     /// Pauses the commands of all clients until `until_ms`, in milliseconds since the Unix epoch, as CLIENT PAUSE does.
-    pub fn pause_clients(&mut self, mode: PauseMode, until_ms: i64) {
+    pub(crate) fn pause_clients(&mut self, mode: PauseMode, until_ms: i64) {
         self.pause.start(mode, until_ms);
         self.update_removals();
     }
 
     /// Ends the pause that [`Server::pause_clients`] started.
-    pub fn unpause_clients(&mut self) {
+    pub(crate) fn unpause_clients(&mut self) {
         self.pause.end();
         self.resume_postponed();
     }
 
     /// Ends the pause that [`Server::pause_clients`] started if its time is over.
-    pub fn end_due_pause(&mut self) {
+    pub(crate) fn end_due_pause(&mut self) {
         if self.pause.is_due(self.now_ms) {
             self.unpause_clients();
         }

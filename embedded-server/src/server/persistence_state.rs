@@ -112,7 +112,7 @@ impl Saving {
 
     /// The time since the running BGSAVE began, in milliseconds.
     #[must_use]
-    pub fn under_way_ms(&self, now_ms: i64) -> Option<i64> {
+    pub(crate) fn under_way_ms(&self, now_ms: i64) -> Option<i64> {
         let running = self.under_way.as_ref();
         let is_meant = running.is_some_and(|save| save.purpose == Purpose::DataFile);
         is_meant.then_some(now_ms - self.began_ms)
@@ -174,7 +174,7 @@ impl Loading {
 
     /// The estimated time in seconds until the RDB file or snapshot is loaded.
     #[must_use]
-    pub fn eta_s(&self, now_ms: i64) -> i64 {
+    pub(crate) fn eta_s(&self, now_ms: i64) -> i64 {
         let elapsed_s = (now_ms - self.began_ms) / 1000;
         let left = self.total().0.saturating_sub(self.done).max(1);
         match elapsed_s {

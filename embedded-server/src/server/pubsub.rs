@@ -35,7 +35,7 @@ impl PubSub {
     }
 
     /// Removes a pub/sub subscription of the client in `slot`.
-    pub fn unsubscribe(&mut self, topic: Topic, name: &[u8], slot: usize) {
+    pub(crate) fn unsubscribe(&mut self, topic: Topic, name: &[u8], slot: usize) {
         let topics = self.topics(topic);
         if let Some(slots) = topics.get_mut(name) {
             slots.retain(|&other| other != slot);

@@ -45,7 +45,7 @@ impl fmt::Display for Master {
 
 /// A point in the replication stream. An RDB file contains it, so that a restarted server can resume replication.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Position {
+pub(crate) struct Position {
     /// The replication ID, which says to which stream the offset belongs.
     pub id: String,
     /// The replication offset: the number of bytes in the stream up to this point.

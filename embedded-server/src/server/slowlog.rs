@@ -87,7 +87,7 @@ impl SlowLog {
 
 /// Shortens the arguments of a command to what an entry of the slow log keeps.
 #[must_use]
-pub fn shortened(words: &[&[u8]]) -> Vec<Vec<u8>> {
+pub(crate) fn shortened(words: &[&[u8]]) -> Vec<Vec<u8>> {
     let kept = if words.len() > ARGUMENTS_MAX {
         ARGUMENTS_MAX - 1
     } else {

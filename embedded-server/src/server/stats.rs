@@ -44,7 +44,7 @@ pub struct CommandStats {
 impl CommandStats {
     /// The total execution time of the command in nanoseconds. It is extrapolated if not every call was timed.
     #[must_use]
-    pub fn total_ns(&self) -> u64 {
+    pub(crate) fn total_ns(&self) -> u64 {
         let scaled =
             u128::from(self.timed_ns) * u128::from(self.calls) / u128::from(self.timed.max(1));
         u64::try_from(scaled).unwrap_or(u64::MAX)
@@ -211,7 +211,7 @@ impl Stats {
 
     /// The counters for the calls of one command, which the caller can change.
     #[inline]
-    pub fn of_mut(&mut self, command: &Command) -> Option<&mut CommandStats> {
+    pub(crate) fn of_mut(&mut self, command: &Command) -> Option<&mut CommandStats> {
         self.by_command.0.get_mut(command.id)
     }
 
@@ -237,7 +237,7 @@ impl Stats {
     }
 
     /// Updates the rates for INFO, such as the commands per second. `elapsed_ms` is the time since the last update.
-    pub fn read_rates(&mut self, elapsed_ms: u64) {
+    pub(crate) fn read_rates(&mut self, elapsed_ms: u64) {
         self.command_rate.read(self.commands, elapsed_ms);
         self.input_rate.read(self.input_bytes, elapsed_ms);
         self.output_rate.read(self.output_bytes, elapsed_ms);

@@ -111,7 +111,7 @@ impl TrackingTable {
     }
 
     /// Turns CLIENT TRACKING off for a client.
-    pub fn disable(&mut self, client: &mut Client) {
+    pub(crate) fn disable(&mut self, client: &mut Client) {
         self.forget_client(client.id);
         client.tracks = false;
         client.prefixes = 0;
@@ -119,7 +119,7 @@ impl TrackingTable {
     }
 
     /// Removes a client from the state of client-side caching, since it has disconnected.
-    pub fn forget_client(&mut self, id: ClientId) {
+    pub(crate) fn forget_client(&mut self, id: ClientId) {
         let prefixes = self.clients.remove(&id).map(|tracking| tracking.prefixes);
         for prefix in prefixes.unwrap_or_default() {
             if let Some(clients) = self.prefixes.get_mut(&prefix) {

@@ -82,13 +82,13 @@ impl Transaction {
 
     /// Converts the transaction to its queued commands, in order.
     #[must_use]
-    pub fn into_commands(self) -> Vec<Queued> {
+    pub(crate) fn into_commands(self) -> Vec<Queued> {
         self.queued
     }
 }
 
 /// A key that a client watches with WATCH, and the database that contains it.
-pub type WatchedKey = (Db, Box<[u8]>);
+pub(crate) type WatchedKey = (Db, Box<[u8]>);
 
 /// The keys that clients watch with WATCH, and the clients of which a watched key has changed. Clients are identified
 /// by their slots in the registry.
@@ -133,7 +133,7 @@ impl Watches {
 
     /// Records that keys of `db` have changed, for the clients that watch them. This concerns only the keys for which
     /// `is_concerned` returns `true`.
-    pub fn touch_where(&mut self, db: Db, mut is_concerned: impl FnMut(&[u8]) -> bool) {
+    pub(crate) fn touch_where(&mut self, db: Db, mut is_concerned: impl FnMut(&[u8]) -> bool) {
         for ((of, key), slots) in &self.by_key {
             if *of == db && is_concerned(key) {
                 self.changed.extend(slots);

@@ -7,7 +7,7 @@ const DIGITS: usize = 17;
 
 /// A formatted number. It is stored without an allocation.
 #[derive(Debug, Clone, Copy)]
-pub struct Text {
+pub(crate) struct Text {
     bytes: [u8; 32],
     len: usize,
 }
@@ -27,14 +27,14 @@ impl Text {
 
     /// Returns the formatted number as bytes.
     #[must_use]
-    pub fn as_bytes(&self) -> &[u8] {
+    pub(crate) fn as_bytes(&self) -> &[u8] {
         self.bytes.get(..self.len).unwrap_or_default()
     }
 }
 
 /// Formats a number with up to 17 significant digits, for example `0.10000000000000001`, `1e+21`, `3` or `inf`.
 #[must_use]
-pub fn print(value: f64) -> Text {
+pub(crate) fn print(value: f64) -> Text {
     let mut text = Text::EMPTY;
     if value.is_nan() {
         text.push(b"nan");
@@ -54,7 +54,7 @@ pub fn print(value: f64) -> Text {
 /// Formats a number like C's `%.*g` with up to `precision` significant digits (1 to 17), for example `0.1`, `1e+21`, `3` or
 /// `-inf`.
 #[must_use]
-pub fn general(value: f64, precision: usize) -> Text {
+pub(crate) fn general(value: f64, precision: usize) -> Text {
     if !value.is_finite() || value == 0.0 {
         return print(value);
     }
@@ -150,7 +150,7 @@ fn print_with_point(digits: &[u8], whole: usize, text: &mut Text) {
 /// belong to the number. Returns `None` for any other text, for leading spaces, for NaN, and for numbers that are too large or
 /// too small.
 #[must_use]
-pub fn parse(bytes: &[u8]) -> Option<f64> {
+pub(crate) fn parse(bytes: &[u8]) -> Option<f64> {
     let magnitude = match bytes {
         [b'-' | b'+', rest @ ..] => rest,
         rest => rest,

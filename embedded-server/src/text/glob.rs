@@ -10,7 +10,7 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
 }
 
 /// Like [`matches()`], but ignores the case of ASCII letters.
-pub fn matches_ignoring_case(pattern: &[u8], text: &[u8]) -> bool {
+pub(crate) fn matches_ignoring_case(pattern: &[u8], text: &[u8]) -> bool {
     search(pattern, text, |byte| byte.to_ascii_lowercase())
 }
 

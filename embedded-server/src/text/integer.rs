@@ -16,7 +16,7 @@ pub fn parse(text: &[u8]) -> Option<i64> {
 }
 
 /// Parses an unsigned 64-bit integer. Returns `None` if it is out of range, has leading zeros or contains anything but digits.
-pub fn parse_unsigned(digits: &[u8]) -> Option<u64> {
+pub(crate) fn parse_unsigned(digits: &[u8]) -> Option<u64> {
     match digits {
         [] => None,
         [b'0'] => Some(0),

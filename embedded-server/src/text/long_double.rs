@@ -61,7 +61,7 @@ impl Extended {
     }
 
     /// Converts an integer to a number of extended precision, which is always exact.
-    pub fn from_integer(integer: i64) -> Self {
+    pub(crate) fn from_integer(integer: i64) -> Self {
         Self::rounded(integer < 0, u128::from(integer.unsigned_abs()), 0)
     }
 

@@ -1,10 +1,10 @@
 //! Parsing and formatting of numbers, glob patterns and SHA-1, with the same results as Redis.
 
-pub mod float;
+pub(crate) mod float;
 pub mod glob;
 pub mod integer;
 pub mod long_double;
-pub mod sha1;
+pub(crate) mod sha1;
 
 mod bigint;
 

@@ -3,11 +3,11 @@
 use ring::digest::SHA1_FOR_LEGACY_USE_ONLY;
 
 /// Length of a digest in bytes.
-pub const DIGEST_BYTES: usize = 20;
+pub(crate) const DIGEST_BYTES: usize = 20;
 
 /// Returns the SHA-1 digest of `bytes`.
 #[must_use]
-pub fn digest(bytes: &[u8]) -> [u8; DIGEST_BYTES] {
+pub(crate) fn digest(bytes: &[u8]) -> [u8; DIGEST_BYTES] {
     let mut digest = [0; DIGEST_BYTES];
     digest.copy_from_slice(ring::digest::digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes).as_ref());
     digest
@@ -15,13 +15,13 @@ pub fn digest(bytes: &[u8]) -> [u8; DIGEST_BYTES] {
 
 /// Parses a SHA-1 digest of forty hexadecimal digits in upper or lower case.
 #[must_use]
-pub fn parse(digits: &[u8]) -> Option<[u8; DIGEST_BYTES]> {
+pub(crate) fn parse(digits: &[u8]) -> Option<[u8; DIGEST_BYTES]> {
     super::from_hexadecimal(digits)
 }
 
 /// Returns a SHA-1 digest as forty lower-case hexadecimal digits.
 #[must_use]
-pub fn hexadecimal(digest: &[u8; DIGEST_BYTES]) -> String {
+pub(crate) fn hexadecimal(digest: &[u8; DIGEST_BYTES]) -> String {
     digest.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

@@ -6,7 +6,7 @@ use super::size_class::{grow_to, vec_bytes};
 ///
 /// The last chunk grows by a sixteenth of the whole vector at a time, rounded up to a size class, so that little memory is unused.
 #[derive(Debug)]
-pub struct ChunkedVec<T, const CHUNK: usize = 512> {
+pub(crate) struct ChunkedVec<T, const CHUNK: usize = 512> {
     chunks: Vec<Vec<T>>,
     len: usize,
     bytes: usize,
@@ -37,30 +37,25 @@ impl<T: Clone, const CHUNK: usize> Clone for ChunkedVec<T, CHUNK> {
 impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
     /// Returns the number of elements.
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
-    }
-
-    /// Returns whether the vector has no elements.
-    pub fn is_empty(&self) -> bool {
-        self.len == 0
     }
 
     /// Returns the element at `index`.
     #[inline]
-    pub fn get(&self, index: usize) -> Option<&T> {
+    pub(crate) fn get(&self, index: usize) -> Option<&T> {
         self.chunks.get(index / CHUNK)?.get(index % CHUNK)
     }
 
     /// Returns a mutable reference to the element at `index`.
     #[inline]
-    pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
+    pub(crate) fn get_mut(&mut self, index: usize) -> Option<&mut T> {
         self.chunks.get_mut(index / CHUNK)?.get_mut(index % CHUNK)
     }
 
     /// Appends an element at the end of the vector.
     #[inline]
-    pub fn push(&mut self, element: T) {
+    pub(crate) fn push(&mut self, element: T) {
         if self.len.is_multiple_of(CHUNK) {
             let chunks = self.chunks.len();
             self.bytes += grow_to(&mut self.chunks, chunks + 1);
@@ -76,7 +71,7 @@ impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
     }
 
     /// Removes and returns the last element. A chunk that becomes empty is freed.
-    pub fn pop(&mut self) -> Option<T> {
+    pub(crate) fn pop(&mut self) -> Option<T> {
         let last = self.chunks.last_mut()?;
         let element = last.pop()?;
         if last.is_empty() {
@@ -88,7 +83,7 @@ impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
     }
 
     /// Removes and returns the element at `index`. The last element takes its place.
-    pub fn swap_remove(&mut self, index: usize) -> Option<T> {
+    pub(crate) fn swap_remove(&mut self, index: usize) -> Option<T> {
         if index >= self.len {
             return None;
         }
@@ -100,13 +95,13 @@ impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
     }
 
     /// Returns an iterator over the elements, in the order of their indexes.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &T> {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &T> {
         self.chunks.iter().flatten()
     }
 
     /// Returns the heap memory of the elements in bytes, without memory that the elements point to.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes
     }
 }

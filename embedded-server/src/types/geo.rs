@@ -14,9 +14,9 @@ use std::ops::ControlFlow;
 /// Number of bits of a score that encode the longitude. The latitude takes as many.
 const FULL_STEPS: u32 = 26;
 /// Valid longitudes are from `-LONGITUDE_MAX` to `LONGITUDE_MAX` degrees.
-pub const LONGITUDE_MAX: f64 = 180.0;
+const LONGITUDE_MAX: f64 = 180.0;
 /// Valid latitudes are from `-LATITUDE_MAX` to `LATITUDE_MAX` degrees, the range of the Web Mercator projection.
-pub const LATITUDE_MAX: f64 = 85.051_128_78;
+const LATITUDE_MAX: f64 = 85.051_128_78;
 /// The radius of the Earth in metres, as in Redis.
 const EARTH_RADIUS: f64 = 6_372_797.560856;
 /// Half the width of the Mercator projection in metres, as in Redis.
@@ -28,7 +28,7 @@ const ALPHABET: &[u8; 32] = b"0123456789bcdefghjkmnpqrstuvwxyz";
 
 /// A position on the Earth, in degrees of longitude and latitude.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Point {
+pub(crate) struct Point {
     /// Degrees east of Greenwich.
     pub longitude: f64,
     /// Degrees north of the equator.
@@ -37,7 +37,7 @@ pub struct Point {
 
 /// The shape of the area that a search such as GEOSEARCH covers. All lengths are in metres.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Shape {
+pub(crate) enum Shape {
     /// A circle: all positions whose distance from the centre of the search is at most `radius`.
     Circle {
         /// The radius of the circle in metres.
@@ -54,7 +54,7 @@ pub enum Shape {
 
 /// A member of the sorted set that a search near a position found.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Found<'a> {
+pub(crate) struct Found<'a> {
     /// The name of the member.
     pub member: &'a [u8],
     /// The geohash that the sorted set stores as the score.
@@ -99,17 +99,17 @@ const AROUND: [(i32, i32); 9] = [
 
 impl Point {
     /// Returns whether longitude and latitude are in the range that GEOADD accepts.
-    pub fn is_valid(self) -> bool {
+    pub(crate) fn is_valid(self) -> bool {
         self.longitude.abs() <= LONGITUDE_MAX && self.latitude.abs() <= LATITUDE_MAX
     }
 
     /// Returns the score with which GEOADD stores the position in a sorted set.
-    pub fn score(self) -> f64 {
+    pub(crate) fn score(self) -> f64 {
         Cell::of(self, FULL_STEPS, LATITUDE_MAX).interleave() as f64
     }
 
     /// Returns the position that a score encodes: the middle of a grid cell.
-    pub fn from_score(score: f64) -> Point {
+    pub(crate) fn from_score(score: f64) -> Point {
         let bounds = Cell::deinterleave(score as u64, FULL_STEPS).bounds();
         let middle = |low: f64, high: f64, most: f64| ((low + high) / 2.0).clamp(-most, most);
         Point {
@@ -119,7 +119,7 @@ impl Point {
     }
 
     /// Returns the distance from this position to another one, in metres.
-    pub fn distance(self, other: Point) -> f64 {
+    pub(crate) fn distance(self, other: Point) -> f64 {
         let half_longitude = ((other.longitude * RADIAN - self.longitude * RADIAN) / 2.0).sin();
         // For two positions on the same meridian Redis uses a shorter formula, which rounds differently.
         if half_longitude == 0.0 {
@@ -139,7 +139,7 @@ impl Point {
 
     /// Returns the standard geohash of 11 digits, as GEOHASH does. The last digit is always 0, since 52 bits are enough for only
     /// ten digits of 5 bits.
-    pub fn geohash(self) -> [u8; 11] {
+    pub(crate) fn geohash(self) -> [u8; 11] {
         // Standard geohashes encode latitudes from -90 to 90 degrees, not only those of the Mercator projection.
         let bits = Cell::of(self, FULL_STEPS, 90.0).interleave();
         std::array::from_fn(|i| match (2 * FULL_STEPS).checked_sub(5 * (i as u32 + 1)) {
@@ -251,7 +251,7 @@ impl Shape {
 
     /// Returns the distance in metres between a position and the centre of the search, or `None` if the position is
     /// outside the searched area.
-    pub fn distance_inside(self, centre: Point, point: Point) -> Option<f64> {
+    fn distance_inside(self, centre: Point, point: Point) -> Option<f64> {
         match self {
             Shape::Circle { radius } => {
                 Some(centre.distance(point)).filter(|distance| *distance <= radius)
@@ -347,7 +347,7 @@ fn cells_to_search(centre: Point, shape: Shape) -> [Option<Cell>; 9] {
 }
 
 /// Calls `visit` with the members inside `shape` around `centre`, cell by cell, until `visit` returns `Break`.
-pub fn search<'a>(
+pub(crate) fn search<'a>(
     zset: &'a SortedSet,
     centre: Point,
     shape: Shape,

@@ -55,7 +55,7 @@ fn both_ends(bytes: &[u8]) -> (u64, u64) {
 
 /// Returns the hash of `bytes`.
 #[inline]
-pub fn hash_bytes(seed: u64, bytes: &[u8]) -> u64 {
+pub(crate) fn hash_bytes(seed: u64, bytes: &[u8]) -> u64 {
     let mut state = seed ^ MIX[0];
     let mut rest = bytes;
     while rest.len() > 16 {

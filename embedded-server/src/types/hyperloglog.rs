@@ -37,11 +37,11 @@ const ZERO_RUN_MAX: usize = 64;
 const JOIN_WINDOW: usize = 5;
 
 /// The values of all registers of a HyperLogLog, one byte each.
-pub type Registers = [u8; REGISTERS];
+pub(crate) type Registers = [u8; REGISTERS];
 
 /// The error for a HyperLogLog in the sparse encoding whose runs do not add up to 16384 registers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Corrupt;
+pub(crate) struct Corrupt;
 
 /// A run of equal registers in the sparse encoding.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -90,14 +90,14 @@ impl Run {
 }
 
 /// Creates an empty HyperLogLog in the sparse encoding.
-pub fn new() -> Vec<u8> {
+pub(crate) fn new() -> Vec<u8> {
     let mut bytes = b"HYLL\x01\0\0\0\0\0\0\0\0\0\0\0".to_vec();
     Run::write(&mut bytes, 0, REGISTERS);
     bytes
 }
 
 /// Returns whether the header and the length of a string are those of a HyperLogLog. The registers are not checked.
-pub fn is_valid(bytes: &[u8]) -> bool {
+pub(crate) fn is_valid(bytes: &[u8]) -> bool {
     match bytes {
         [b'H', b'Y', b'L', b'L', 0, ..] => bytes.len() == DENSE_LEN,
         [b'H', b'Y', b'L', b'L', SPARSE, ..] => bytes.len() >= HEADER,
@@ -106,25 +106,25 @@ pub fn is_valid(bytes: &[u8]) -> bool {
 }
 
 /// Returns whether a HyperLogLog uses the sparse encoding.
-pub fn is_sparse(bytes: &[u8]) -> bool {
+pub(crate) fn is_sparse(bytes: &[u8]) -> bool {
     bytes.get(4) == Some(&SPARSE)
 }
 
 /// Returns the cached count of distinct elements, or `None` if the registers have changed since it was stored.
-pub fn cached_count(bytes: &[u8]) -> Option<u64> {
+pub(crate) fn cached_count(bytes: &[u8]) -> Option<u64> {
     let count = u64::from_le_bytes(*bytes.get(8..)?.first_chunk()?);
     (count >> 63 == 0).then_some(count)
 }
 
 /// Stores the count of distinct elements in the header, so that PFCOUNT can reply it again.
-pub fn cache_count(bytes: &mut [u8], count: u64) {
+pub(crate) fn cache_count(bytes: &mut [u8], count: u64) {
     if let Some(slot) = bytes.get_mut(8..HEADER) {
         slot.copy_from_slice(&count.to_le_bytes());
     }
 }
 
 /// Marks the cached count of distinct elements as outdated.
-pub fn invalidate(bytes: &mut [u8]) {
+pub(crate) fn invalidate(bytes: &mut [u8]) {
     if let Some(highest) = bytes.get_mut(HEADER - 1) {
         *highest |= 0x80;
     }
@@ -132,7 +132,7 @@ pub fn invalidate(bytes: &mut [u8]) {
 
 /// Adds an element to the HyperLogLog `bytes` and returns whether a register changed. A sparse value that would grow
 /// beyond `sparse_most` bytes becomes dense.
-pub fn add(bytes: &mut Vec<u8>, element: &[u8], sparse_most: usize) -> Result<bool, Corrupt> {
+pub(crate) fn add(bytes: &mut Vec<u8>, element: &[u8], sparse_most: usize) -> Result<bool, Corrupt> {
     let (index, value) = register_of(element);
     let changed = raise(bytes, index, value, sparse_most)?;
     if changed {
@@ -142,14 +142,14 @@ pub fn add(bytes: &mut Vec<u8>, element: &[u8], sparse_most: usize) -> Result<bo
 }
 
 /// Returns the estimated number of distinct elements in a HyperLogLog.
-pub fn count(bytes: &[u8]) -> Result<u64, Corrupt> {
+pub(crate) fn count(bytes: &[u8]) -> Result<u64, Corrupt> {
     let mut registers = [0; REGISTERS];
     merge_into(bytes, &mut registers)?;
     Ok(estimate(&registers))
 }
 
 /// Merges the HyperLogLog `bytes` into `registers`: each register becomes the maximum of both values.
-pub fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt> {
+pub(crate) fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt> {
     if !is_sparse(bytes) {
         for (index, register) in registers.iter_mut().enumerate() {
             *register = (*register).max(dense_get(bytes, index));
@@ -173,7 +173,7 @@ pub fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt
 
 /// Merges `registers` into the HyperLogLog `bytes`: each register becomes the maximum of both values. Marks the cached
 /// count as outdated.
-pub fn merge_registers(
+pub(crate) fn merge_registers(
     bytes: &mut Vec<u8>,
     registers: &Registers,
     sparse_most: usize,
@@ -190,7 +190,7 @@ pub fn merge_registers(
 }
 
 /// Converts a HyperLogLog to the dense encoding.
-pub fn make_dense(bytes: &mut Vec<u8>) -> Result<(), Corrupt> {
+pub(crate) fn make_dense(bytes: &mut Vec<u8>) -> Result<(), Corrupt> {
     if !is_sparse(bytes) {
         return Ok(());
     }
@@ -208,7 +208,7 @@ pub fn make_dense(bytes: &mut Vec<u8>) -> Result<(), Corrupt> {
 }
 
 /// Estimates the number of distinct elements from the registers.
-pub fn estimate(registers: &Registers) -> u64 {
+pub(crate) fn estimate(registers: &Registers) -> u64 {
     /// The bias correction for an infinite number of registers, 1 / (2 ln 2).
     const ALPHA: f64 = 0.721_347_520_444_481_7;
     let mut histogram = [0u32; 64];
@@ -226,7 +226,7 @@ pub fn estimate(registers: &Registers) -> u64 {
 }
 
 /// Returns the runs of the sparse encoding in the format of PFDEBUG DECODE, or `None` for the dense encoding.
-pub fn describe(bytes: &[u8]) -> Option<String> {
+pub(crate) fn describe(bytes: &[u8]) -> Option<String> {
     let described = runs(bytes).map(|run| match run {
         Run {
             value: 0,

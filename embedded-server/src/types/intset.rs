@@ -6,7 +6,7 @@ use super::buffer::Buffer;
 /// and never returns to a smaller one.
 // The buffer contains the width in one byte and then the integers, or nothing before the first insertion.
 #[derive(Debug, Clone, Default)]
-pub struct IntSet(Buffer);
+pub(crate) struct IntSet(Buffer);
 
 /// Decodes an integer of `N` bytes.
 #[inline]
@@ -74,42 +74,37 @@ fn search_in<const N: usize, T: Ord + Copy>(
 impl IntSet {
     /// Returns the number of integers in the set.
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.count()
-    }
-
-    /// Returns whether the set is empty.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
     }
 
     /// Returns the heap memory of the set in bytes.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.0.memory_bytes()
     }
 
     /// Returns whether the set contains `value`.
     #[inline]
-    pub fn contains(&self, value: i64) -> bool {
+    pub(crate) fn contains(&self, value: i64) -> bool {
         self.search(self.content(), value).is_ok()
     }
 
     /// Returns the integer at `index` of the set. The integers are in ascending order.
     #[inline]
-    pub fn get(&self, index: usize) -> Option<i64> {
+    pub(crate) fn get(&self, index: usize) -> Option<i64> {
         each_width!(self.content(), values => values.get(index).map(decode))
     }
 
     /// Returns the integers in ascending order.
-    pub fn iter(&self) -> impl Iterator<Item = i64> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = i64> {
         let content = self.content();
         (0..self.len())
             .map_while(move |index| each_width!(content, values => values.get(index).map(decode)))
     }
 
     /// Adds `value`. Returns whether it is new.
-    pub fn insert(&mut self, value: i64) -> bool {
+    pub(crate) fn insert(&mut self, value: i64) -> bool {
         let content @ (mut width, integers) = self.content();
         let Err(index) = self.search(content, value) else {
             return false;
@@ -123,7 +118,7 @@ impl IntSet {
     }
 
     /// Removes `value`. Returns whether it existed.
-    pub fn remove(&mut self, value: i64) -> bool {
+    pub(crate) fn remove(&mut self, value: i64) -> bool {
         let content @ (width, _) = self.content();
         let found = self.search(content, value);
         found
@@ -140,7 +135,7 @@ impl IntSet {
 
     /// Returns how many bytes each integer of the set occupies: 2, 4 or 8.
     #[inline]
-    pub fn width(&self) -> usize {
+    pub(crate) fn width(&self) -> usize {
         self.content().0
     }
 
@@ -182,7 +177,7 @@ impl IntSet {
 /// Parses an integer in its canonical form, without a plus sign or leading zeros. Redis stores only such strings as integers,
 /// since they can be restored exactly.
 #[inline]
-pub fn parse_integer(bytes: &[u8]) -> Option<i64> {
+pub(crate) fn parse_integer(bytes: &[u8]) -> Option<i64> {
     let (negative, digits) = match bytes {
         [b'-', digits @ ..] => (true, digits),
         digits => (false, digits),

@@ -9,24 +9,23 @@
 //! `skiplist` of up to 8 members are a single allocation too.
 
 mod buffer;
-pub mod chunked_vec;
+mod chunked_vec;
 mod either;
-pub mod geo;
+pub(crate) mod geo;
 pub mod hash;
-pub mod hash_table;
-pub mod hasher;
-pub mod hyperloglog;
-pub mod intset;
+pub(crate) mod hash_table;
+pub(crate) mod hasher;
+pub(crate) mod hyperloglog;
+mod intset;
 mod limits;
 pub mod list;
 pub(crate) mod listpack_size;
-pub mod packed_list;
+mod packed_list;
 mod prefetch_step;
 pub mod set;
 mod size_class;
-pub mod small_bytes;
-pub mod sorted_set;
-pub mod stream;
+pub(crate) mod sorted_set;
+pub(crate) mod stream;
 pub(crate) mod thin;
 mod varint;
 
@@ -36,7 +35,8 @@ pub use list::{End, List};
 use prefetch_step::PREFETCHED_LEN_MIN;
 pub use prefetch_step::PrefetchStep;
 pub use set::{Member, Set};
-pub use sorted_set::{LexBound, ScoreBound, SortedSet};
+pub use sorted_set::SortedSet;
+pub(crate) use sorted_set::{LexBound, ScoreBound};
 pub use stream::{Stream, StreamId};
 
 /// A value that is not a string.
@@ -68,7 +68,7 @@ pub enum View<'a> {
 impl Value {
     /// Returns whether a lookup in the value causes cache misses that [`Value::prefetch`] can avoid.
     #[inline]
-    pub fn needs_prefetch(&self) -> bool {
+    pub(crate) fn needs_prefetch(&self) -> bool {
         let len = match self {
             Value::Hash(hash) => hash.indexed_len(),
             Value::Set(set) => set.indexed_len(),

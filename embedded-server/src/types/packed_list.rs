@@ -13,16 +13,16 @@ use super::varint;
 use std::ops::Range;
 
 /// The byte offset of an element in its packed list. A change in front of the element makes the position invalid.
-pub type Position = usize;
+pub(crate) type Position = usize;
 
 /// A list of byte strings in one allocation.
 #[derive(Debug, Clone, Default)]
-pub struct PackedList(Buffer);
+pub(crate) struct PackedList(Buffer);
 
 /// Returns how many bytes an element of `len` bytes occupies in a packed list, including the lengths that are stored in
 /// front of it and behind it.
 #[inline]
-pub fn framed_len(len: usize) -> usize {
+pub(crate) fn framed_len(len: usize) -> usize {
     if len <= SHORT_LEN_MAX {
         return len + 2;
     }
@@ -68,49 +68,31 @@ fn split_last(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 
 impl PackedList {
     /// Creates an empty list, which allocates no memory.
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         PackedList::default()
     }
 
     /// Returns the number of elements.
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.count()
-    }
-
-    /// Returns whether the list is empty.
-    #[inline]
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
     }
 
     /// Returns the size in bytes of all encoded elements, including the lengths that are stored with each element.
     #[inline]
-    pub fn byte_len(&self) -> usize {
+    pub(crate) fn byte_len(&self) -> usize {
         self.0.byte_len()
     }
 
     /// Returns the heap memory of the list in bytes.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.0.memory_bytes()
-    }
-
-    /// Returns the position of the first element.
-    #[inline]
-    pub fn first(&self) -> Option<Position> {
-        (!self.is_empty()).then_some(0)
-    }
-
-    /// Returns the position of the last element.
-    #[inline]
-    pub fn last(&self) -> Option<Position> {
-        self.prev(self.byte_len())
     }
 
     /// Returns the element at position `at` and the position of the next one, or `None` at the end of the list.
     #[inline]
-    pub fn read(&self, at: Position) -> Option<(&[u8], Position)> {
+    pub(crate) fn read(&self, at: Position) -> Option<(&[u8], Position)> {
         let mut rest = self.iter_from(at);
         let content = rest.next()?;
         Some((content, self.byte_len() - rest.byte_len()))
@@ -118,30 +100,12 @@ impl PackedList {
 
     /// Returns the element at position `at`, or an empty slice at the end of the list.
     #[inline]
-    pub fn get(&self, at: Position) -> &[u8] {
+    pub(crate) fn get(&self, at: Position) -> &[u8] {
         self.iter_from(at).next().unwrap_or_default()
     }
 
-    /// Returns the position of the element after the one at `at`, or `None` if that one is the last.
-    #[inline]
-    pub fn next(&self, at: Position) -> Option<Position> {
-        let (_, next) = self.read(at)?;
-        (next < self.byte_len()).then_some(next)
-    }
-
-    /// Returns the position of the element before position `at`, which may be the end of the list.
-    #[inline]
-    pub fn prev(&self, at: Position) -> Option<Position> {
-        let before = self.0.bytes().get(..at)?;
-        if before.is_empty() {
-            return None;
-        }
-        let (front, back) = varint::read_back(before);
-        at.checked_sub(front + back)
-    }
-
     /// Returns the position of the element at `index`. The search starts at the nearer end.
-    pub fn seek(&self, index: usize) -> Option<Position> {
+    pub(crate) fn seek(&self, index: usize) -> Option<Position> {
         let (bytes, count) = self.0.read();
         let mut rest = Iter(bytes);
         if index >= count {
@@ -157,20 +121,20 @@ impl PackedList {
 
     /// Adds an element at the end of the list.
     #[inline]
-    pub fn push_back(&mut self, element: &[u8]) {
+    pub(crate) fn push_back(&mut self, element: &[u8]) {
         self.insert(self.byte_len(), element);
     }
 
     /// Adds an element at the start of the list.
     #[inline]
-    pub fn push_front(&mut self, element: &[u8]) {
+    pub(crate) fn push_front(&mut self, element: &[u8]) {
         self.insert(0, element);
     }
 
     /// Inserts an element before the one at position `at`, or at the end of the list if `at` is
     /// [`PackedList::byte_len`].
     #[inline(always)]
-    pub fn insert(&mut self, at: Position, element: &[u8]) {
+    pub(crate) fn insert(&mut self, at: Position, element: &[u8]) {
         self.insert_parts(at, &[element]);
     }
 
@@ -182,7 +146,7 @@ impl PackedList {
     }
 
     /// Replaces the element at position `at`.
-    pub fn replace(&mut self, at: Position, element: &[u8]) {
+    pub(crate) fn replace(&mut self, at: Position, element: &[u8]) {
         let Some(old) = self.iter_from(at).next().map(<[u8]>::len) else {
             return;
         };
@@ -195,7 +159,7 @@ impl PackedList {
     }
 
     /// Removes up to `n` elements, starting with the one at position `at`.
-    pub fn remove(&mut self, at: Position, n: usize) {
+    pub(crate) fn remove(&mut self, at: Position, n: usize) {
         let mut rest = self.iter_from(at);
         let before = rest.byte_len();
         let removed = rest.by_ref().take(n).count();
@@ -220,13 +184,8 @@ impl PackedList {
         exists
     }
 
-    /// Removes all elements and frees the memory of the list.
-    pub fn clear(&mut self) {
-        *self = PackedList::default();
-    }
-
     /// Moves the elements from position `at` on into a new list. `index` is the index of the element at `at`.
-    pub fn split_off(&mut self, at: Position, index: usize) -> PackedList {
+    pub(crate) fn split_off(&mut self, at: Position, index: usize) -> PackedList {
         let (mut split, tail) = (PackedList::new(), self.iter_from(at).0);
         let (moved, count) = (tail.len(), self.len() - index);
         split.0.splice(0, 0, moved, count).copy_from_slice(tail);
@@ -237,35 +196,25 @@ impl PackedList {
 
     /// Returns an iterator over the elements, in order.
     #[inline]
-    pub fn iter(&self) -> Iter<'_> {
+    pub(crate) fn iter(&self) -> Iter<'_> {
         Iter(self.0.bytes())
     }
 
     /// Returns an iterator over the elements from position `at` on.
     #[inline]
-    pub fn iter_from(&self, at: Position) -> Iter<'_> {
+    pub(crate) fn iter_from(&self, at: Position) -> Iter<'_> {
         Iter(self.0.bytes().get(at..).unwrap_or_default())
     }
 
     /// Returns an iterator over the elements before position `at`.
-    pub fn iter_until(&self, at: Position) -> Iter<'_> {
+    pub(crate) fn iter_until(&self, at: Position) -> Iter<'_> {
         let bytes = self.0.bytes();
         Iter(bytes.get(..at).unwrap_or(bytes))
     }
 
     /// Returns an iterator over the elements up to and including the one at position `at`.
-    pub fn iter_through(&self, at: Position) -> Iter<'_> {
+    pub(crate) fn iter_through(&self, at: Position) -> Iter<'_> {
         self.iter_until(self.read(at).map_or(at, |(_, next)| next))
-    }
-
-    /// Returns an iterator over the elements in pairs, for example fields with values or members with scores.
-    pub fn pairs(&self) -> Pairs<'_> {
-        Pairs(self.iter())
-    }
-
-    /// Returns the pairs whose indexes are in `numbers`. Pair 0 consists of the first two elements.
-    pub fn pairs_between(&self, numbers: Range<usize>) -> Pairs<'_> {
-        Pairs(self.iter_between(2 * numbers.start..2 * numbers.end))
     }
 
     /// Returns the elements with these indexes.
@@ -279,42 +228,15 @@ impl PackedList {
         )
     }
 
-    /// Returns the position of the pair whose first element equals `key`.
-    #[inline]
-    pub fn find_pair(&self, key: &[u8]) -> Option<Position> {
-        let mut at = 0;
-        loop {
-            let (first, second) = self.read(at)?;
-            if first == key {
-                return Some(at);
-            }
-            (_, at) = self.read(second)?;
-        }
-    }
-
-    /// Returns the pair of elements whose first element is at position `at`.
-    #[inline]
-    pub fn pair(&self, at: Position) -> Option<(&[u8], &[u8])> {
-        let (first, second) = self.read(at)?;
-        Some((first, self.get(second)))
-    }
-
-    /// Replaces the second element of the pair whose first element is at `at`.
-    pub fn replace_second(&mut self, at: Position, element: &[u8]) {
-        if let Some((_, second)) = self.read(at) {
-            self.replace(second, element);
-        }
-    }
-
     /// Releases the unused memory of the list.
-    pub fn shrink(&mut self) {
+    pub(crate) fn shrink(&mut self) {
         self.0.shrink();
     }
 }
 
 /// The elements of a packed list. The iteration can start at both ends.
 #[derive(Debug, Clone, Default)]
-pub struct Iter<'a>(&'a [u8]);
+pub(crate) struct Iter<'a>(&'a [u8]);
 
 impl Iter<'_> {
     /// Returns the size in bytes of the encoded elements that remain.
@@ -350,27 +272,6 @@ impl DoubleEndedIterator for Iter<'_> {
         let element;
         (element, self.0) = split_last(self.0)?;
         Some(element)
-    }
-}
-
-/// The elements of a packed list in pairs. The iteration can start at both ends.
-#[derive(Debug, Clone)]
-pub struct Pairs<'a>(Iter<'a>);
-
-impl<'a> Iterator for Pairs<'a> {
-    type Item = (&'a [u8], &'a [u8]);
-
-    #[inline]
-    fn next(&mut self) -> Option<Self::Item> {
-        Some((self.0.next()?, self.0.next()?))
-    }
-}
-
-impl DoubleEndedIterator for Pairs<'_> {
-    #[inline]
-    fn next_back(&mut self) -> Option<Self::Item> {
-        let second = self.0.next_back()?;
-        Some((self.0.next_back()?, second))
     }
 }
 

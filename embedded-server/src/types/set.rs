@@ -137,7 +137,7 @@ impl Set {
     /// Returns whether the set contains `member`, which comes from another set. If both sets store integers, no
     /// conversion to bytes is needed.
     #[inline]
-    pub fn contains_member(&self, member: Member<'_>) -> bool {
+    fn contains_member(&self, member: Member<'_>) -> bool {
         match (&self.0, member) {
             (Repr::Integers(integers), Member::Integer(value)) => integers.contains(value),
             (_, member) => self.contains(member.bytes(&mut itoa::Buffer::new())),
@@ -161,7 +161,7 @@ impl Set {
     }
 
     /// Adds `member`, which comes from another set. Returns whether it is new.
-    pub fn add_member(&mut self, member: Member<'_>, limits: &Limits) -> bool {
+    pub(crate) fn add_member(&mut self, member: Member<'_>, limits: &Limits) -> bool {
         match (&self.0, member) {
             (Repr::Integers(_), Member::Integer(value)) => self.add_integer(value, limits),
             (_, member) => self.add(member.bytes(&mut itoa::Buffer::new()), limits),
@@ -258,7 +258,7 @@ impl Set {
 ///
 /// The function checks each member of the smallest set, so it takes time proportional to the size of that set times the number of
 /// sets.
-pub fn intersect<'a>(sets: &[&'a Set], mut visit: impl FnMut(Member<'a>) -> ControlFlow<()>) {
+pub(crate) fn intersect<'a>(sets: &[&'a Set], mut visit: impl FnMut(Member<'a>) -> ControlFlow<()>) {
     let mut ordered = sets.to_vec();
     ordered.sort_by_key(|set| set.len());
     let Some((smallest, others)) = ordered.split_first() else {

@@ -1,5 +1,4 @@
-//! What the running command has done to files. Programs that use the library run no command, and
-//! nothing is remembered for them.
+//! What the running command has done to files. Tests of single crates run no command, and nothing is remembered for them.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! Writes the tables of a run as comma-separated values (RFC 4180).
 
-pub mod hlog;
+pub(crate) mod hlog;
 pub mod lost_writes;
 pub mod survival;
 pub mod timeline;

@@ -114,7 +114,7 @@ impl Scanner {
     /// # Errors
     ///
     /// See [`Scanner::next`].
-    pub fn next_with_contents(
+    pub(crate) fn next_with_contents(
         &mut self,
         bytes: &[u8],
         see: &mut impl FnMut(&[u8]),
@@ -174,7 +174,7 @@ impl Scanner {
 
     /// Whether the element at position `place` of the last aggregate, such as the reply to MGET, was nil.
     #[must_use]
-    pub fn is_nil(&self, place: u32) -> bool {
+    pub(crate) fn is_nil(&self, place: u32) -> bool {
         let place = place as usize;
         let word = self.nils.get(place / 64).copied().unwrap_or_default();
         word >> (place % 64) & 1 == 1

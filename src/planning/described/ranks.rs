@@ -64,7 +64,7 @@ pub(super) fn bins(order: &KeyDistribution, count: u64) -> Vec<Bin> {
 }
 
 /// The share of the requests that the `top` most popular of `count` keys get by Zipf's law.
-pub fn zipf_share(top: u64, count: u64, exponent: f64) -> f64 {
+pub(crate) fn zipf_share(top: u64, count: u64, exponent: f64) -> f64 {
     weight(&zipf(top, exponent)) / weight(&zipf(count, exponent))
 }
 

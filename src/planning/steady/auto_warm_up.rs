@@ -79,7 +79,7 @@ pub fn resolve(
 }
 
 /// Returns how many times as long `phase` must be to warm up all `caches`.
-pub fn needed_factor(caches: Caches<'_>, phase: usize) -> Option<f64> {
+pub(crate) fn needed_factor(caches: Caches<'_>, phase: usize) -> Option<f64> {
     let (needed, traffic) = needed_requests(caches, phase)?;
     Some(needed / (traffic.seconds * traffic.per_s))
 }

@@ -106,7 +106,7 @@ impl<'a> Caches<'a> {
 }
 
 /// Whether the workload has a flood or an event, or asks about a moment.
-pub fn is_about_a_change(plan: &Plan) -> bool {
+pub(crate) fn is_about_a_change(plan: &Plan) -> bool {
     let is_of_a_moment = |metric| matches!(metric, AnyMetric::Phase(_, _, measure) if measure.goal().is_some() || measure == PhaseMeasure::PeakMisses);
     !plan.events.is_empty()
         || plan

@@ -244,7 +244,7 @@ pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
 /// # Errors
 ///
 /// Those of [`recording`].
-pub fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateError> {
+pub(crate) fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateError> {
     let results = caches.for_each(|variant| {
         let traffic = traffic(caches, variant)?;
         match caches.miniature(variant, caches.settings[variant], &traffic).steady(effort) {

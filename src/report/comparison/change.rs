@@ -1,4 +1,4 @@
-//! The change of a metric in the form that scripts and programs know.
+//! The change of a metric in the form that scripts know.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -71,7 +71,7 @@ impl Change {
 
     /// Whether the metric differs by more than chance.
     #[must_use]
-    pub fn is_clear(&self) -> bool {
+    pub(crate) fn is_clear(&self) -> bool {
         !matches!(self.verdict, Verdict::Same | Verdict::Unclear)
     }
 }

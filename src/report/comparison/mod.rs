@@ -129,7 +129,7 @@ impl Row {
     /// Whether the metric has changed significantly from the first recording to the recording `other`, and neither has
     /// a warning about the metric. Recordings are counted from 0, so `other` is at least 1.
     #[must_use]
-    pub fn is_sure(&self, other: usize) -> bool {
+    pub(crate) fn is_sure(&self, other: usize) -> bool {
         let is_clear = self.change(other).is_some_and(Change::is_clear);
         is_clear && !self.is_doubtful(other)
     }

@@ -5,7 +5,7 @@
 //! *detail*, which only pages show, or as *brief*, which stands for details in the terminal. Without `--verbose`, [`one_screen`]
 //! chooses from that summary.
 
-pub mod html;
+pub(crate) mod html;
 mod mark;
 pub mod markdown;
 mod model;

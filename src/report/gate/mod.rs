@@ -44,7 +44,7 @@ pub const SCHEMA: &str = "cachebench.gate/1";
 pub const PAGE_FILE: &str = "gate.html";
 
 /// Explains why latency and throughput are not compared with a stored baseline.
-pub const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
+const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
  the same machine. To compare speed, let the gate alternate between both servers: --baseline TARGET --candidate \
  TARGET.";
 

@@ -4,7 +4,7 @@
 mod explanations;
 pub mod from_figures;
 pub mod mismatch;
-pub mod page;
+mod page;
 pub mod sections;
 pub mod sentence;
 mod start;

@@ -46,7 +46,7 @@ pub struct Step {
 /// The last step of a repetition: the results of the part are at the meeting server.
 pub const END: u64 = STEPS - 1;
 /// The last step of the run: part 1 has everything that it needs from the others.
-pub const LEAVE: Step = Step {
+const LEAVE: Step = Step {
     repetition: u32::MAX as u64,
     place: 0,
 };
@@ -91,7 +91,7 @@ impl Meeting {
     /// # Errors
     ///
     /// When the run has ended early, part 1 or the meeting server is gone, or the user has stopped this part.
-    pub fn start_together(&mut self, step: Step) -> Result<Instant, PartsError> {
+    pub(crate) fn start_together(&mut self, step: Step) -> Result<Instant, PartsError> {
         self.clock = ServerClock::read(&mut self.server)?;
         let start = self.continue_together(step)?;
         // A part that has failed has reached every step.
@@ -105,7 +105,7 @@ impl Meeting {
     /// # Errors
     ///
     /// See [`Self::start_together`].
-    pub fn continue_together(&mut self, step: Step) -> Result<Instant, PartsError> {
+    pub(crate) fn continue_together(&mut self, step: Step) -> Result<Instant, PartsError> {
         self.reach(step)?;
         if !self.is_first() {
             return self.follow(step);
@@ -135,7 +135,7 @@ impl Meeting {
     /// # Errors
     ///
     /// See [`Self::start_together`].
-    pub fn await_parts(&mut self, step: Step, may_stop: bool) -> Result<(), PartsError> {
+    pub(crate) fn await_parts(&mut self, step: Step, may_stop: bool) -> Result<(), PartsError> {
         let began = Instant::now();
         loop {
             let (steps, beats) = (

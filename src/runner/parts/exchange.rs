@@ -52,7 +52,7 @@ impl Meeting {
     /// # Errors
     ///
     /// See [`Self::hand_in`].
-    pub fn hand_in_history(&mut self, history: &KeyHistory, count: u64) -> Result<(), PartsError> {
+    pub(crate) fn hand_in_history(&mut self, history: &KeyHistory, count: u64) -> Result<(), PartsError> {
         for (number, range) in blocks(count) {
             let key = self.history_key(self.rank, number);
             let bytes = history.encode(range);
@@ -114,7 +114,7 @@ impl Meeting {
     /// # Errors
     ///
     /// When the meeting server cannot be used.
-    pub fn report_missing(&mut self, rank: u32) -> Result<(), PartsError> {
+    pub(crate) fn report_missing(&mut self, rank: u32) -> Result<(), PartsError> {
         let why = format!(
             "part 1 has not received all results of this part, {}, from the meeting server {}, so they are missing in its report",
             name(rank, self.size()),

@@ -34,7 +34,7 @@ use measured::Measured;
 use meeting_server::{MeetingServer, explain};
 use server_clock::ServerClock;
 
-pub use barrier::{END, LEAVE, Step};
+pub use barrier::{END, Step};
 pub(crate) use exchange::Contribution;
 pub use place::{Place, from_environment, from_flag};
 
@@ -163,7 +163,7 @@ impl Meeting {
     /// Returns the numbers of this part's workers among those of all parts, in ascending order. The first workers of
     /// all parts come first, so that a phase with few clients uses as many parts as possible.
     #[must_use]
-    pub fn own_workers(&self) -> Vec<u64> {
+    pub(crate) fn own_workers(&self) -> Vec<u64> {
         let counts: Vec<_> = self.members.iter().map(|member| member.workers).collect();
         numbers(&counts, self.rank as usize)
     }
@@ -194,7 +194,7 @@ impl Meeting {
 
     /// Returns the name of this part with its host and process.
     #[must_use]
-    pub fn own_name(&self) -> String {
+    pub(crate) fn own_name(&self) -> String {
         self.describe(self.rank)
     }
 
@@ -233,7 +233,7 @@ impl Meeting {
     /// # Errors
     ///
     /// When the meeting server cannot be used.
-    pub fn error_since_start(&mut self) -> Result<Duration, PartsError> {
+    pub(crate) fn error_since_start(&mut self) -> Result<Duration, PartsError> {
         let now = ServerClock::read(&mut self.server)?;
         Ok(2 * self.clock.error_until(&now))
     }
@@ -241,7 +241,7 @@ impl Meeting {
     /// Returns how much the clocks of two parts may differ after the correction: each part knows the clock of the
     /// meeting server only to within half a round trip.
     #[must_use]
-    pub fn clock_error(&self) -> Duration {
+    pub(crate) fn clock_error(&self) -> Duration {
         let longest = self.members.iter().map(|member| member.round_trip_us).max();
         Duration::from_micros(longest.unwrap_or(0))
     }

@@ -21,7 +21,7 @@ use crate::scaled_traffic::Replay;
 use cachebench_model::server_memory::ServerVersion;
 
 /// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
-pub const UNSIZED_MAX: f64 = 0.02;
+const UNSIZED_MAX: f64 = 0.02;
 /// The keys of a pattern with a TTL and those without one are two patterns if the sample has this number of each.
 const SPLIT_MIN: usize = 10;
 /// What follows the name of the second one.

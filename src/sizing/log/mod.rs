@@ -183,7 +183,7 @@ impl Log {
     }
 
     /// Returns an error if the log is too short to predict `traffic_factor` times its traffic.
-    pub fn check_length(&self, traffic_factor: f64) -> Result<(), SizingError> {
+    pub(crate) fn check_length(&self, traffic_factor: f64) -> Result<(), SizingError> {
         let needed = (REQUESTS_MIN * traffic_factor).ceil() as u64;
         if self.requests < needed {
             return Err(SizingError::TooFewRequests {

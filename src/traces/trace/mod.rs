@@ -29,7 +29,7 @@ pub mod recorded;
 pub mod replayed;
 mod rows;
 mod spelled;
-pub mod survey;
+pub(crate) mod survey;
 mod text;
 mod time;
 mod time_unit;
@@ -433,7 +433,7 @@ impl Trace {
     }
 
     /// Returns the number of lines so far that were neither empty nor requests.
-    pub fn skipped_lines(&self) -> u64 {
+    pub(crate) fn skipped_lines(&self) -> u64 {
         self.dropped_lines.unwrap_or(0)
             + match &self.records {
                 Records::Columns(records) => records.skipped_lines(),

@@ -345,7 +345,7 @@ impl Commands {
 impl Trace {
     /// Passes each request that a replay sends to `tell`, until that returns [`ControlFlow::Break`]. Returns what was done with the
     /// records up to there.
-    pub fn for_each_replayed(
+    pub(crate) fn for_each_replayed(
         &mut self,
         mut tell: impl FnMut(&Request<'_>) -> ControlFlow<()>,
     ) -> Result<Coverage, TraceError> {

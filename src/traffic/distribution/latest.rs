@@ -16,7 +16,7 @@ const TRIES: usize = 64;
 
 /// Draws keys by their distance from the newest key. Clones share the tables.
 #[derive(Debug, Clone)]
-pub struct Newest {
+pub(crate) struct Newest {
     start: u64,
     /// Number of existing keys in the range that begins with the key `start`. It is at least one.
     there: u64,
@@ -31,13 +31,8 @@ enum Ages {
 }
 
 impl Newest {
-    /// Creates a Zipf distribution with `exponent`, in which the last key of `range` is the most popular. The range can
-    /// grow up to `end`.
-    pub fn zipfian(range: &Range<u64>, end: u64, exponent: f64) -> Self {
-        Self::scaled(range, end, exponent, None)
-    }
-
-    /// Like [`Self::zipfian`], for this `share` of the keys.
+    /// Creates a Zipf distribution with `exponent` for this `share` of the keys, in which the last key of `range` is the most popular. The
+    /// range can grow up to `end`.
     pub(crate) fn scaled(range: &Range<u64>, end: u64, exponent: f64, share: Option<f64>) -> Self {
         let most = end.max(range.end).saturating_sub(range.start).max(1);
         Self::new(
@@ -49,7 +44,7 @@ impl Newest {
     /// Creates an exponential distribution, in which each key is less popular than the next newer one by a constant
     /// factor. Among infinitely many keys, the newest `keys` (a share of the range) would get the share `requests` of
     /// the requests. The range can grow up to `end`.
-    pub fn exponential(range: &Range<u64>, end: u64, keys: f64, requests: f64) -> Self {
+    pub(crate) fn exponential(range: &Range<u64>, end: u64, keys: f64, requests: f64) -> Self {
         let count = range.end.saturating_sub(range.start).max(1);
         let most = end.saturating_sub(range.start).max(count);
         let falls = -(1.0 - requests).ln() / (keys * count as f64);
@@ -71,13 +66,13 @@ impl Newest {
 
     /// Extends the key range to `end`, which is exclusive, because new keys have been inserted.
     #[inline]
-    pub fn grow(&mut self, end: u64) {
+    pub(crate) fn grow(&mut self, end: u64) {
         self.there = self.there.max(end.saturating_sub(self.start));
     }
 
     /// Draws the number of a key.
     #[inline]
-    pub fn draw(&self, stream: &mut Stream) -> u64 {
+    pub(crate) fn draw(&self, stream: &mut Stream) -> u64 {
         let age = (0..TRIES)
             .map(|_| self.ages.draw(stream))
             .find(|age| *age < self.there)
@@ -120,7 +115,7 @@ mod tests {
 
     #[test]
     fn the_newest_key_is_always_the_most_popular() {
-        let mut keys = Newest::zipfian(&(100..101), 100_100, 1.0);
+        let mut keys = Newest::scaled(&(100..101), 100_100, 1.0, None);
         for end in [101, 103, 5_000, 100_100] {
             keys.grow(end);
             keys.grow(102.min(end));

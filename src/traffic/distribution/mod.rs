@@ -1,13 +1,13 @@
 //! Distributions of requests over keys, with one file each.
 
-pub mod alias_table;
-pub mod gaussian;
-pub mod hotspot;
-pub mod latest;
-pub mod permutation;
-pub mod rejection_table;
-pub mod sequential;
-pub mod uniform;
-pub mod weighted_spaces;
-pub mod ycsb_zipfian;
-pub mod zipfian;
+pub(crate) mod alias_table;
+pub(crate) mod gaussian;
+pub(crate) mod hotspot;
+pub(crate) mod latest;
+pub(crate) mod permutation;
+mod rejection_table;
+pub(crate) mod sequential;
+pub(crate) mod uniform;
+pub(crate) mod weighted_spaces;
+pub(crate) mod ycsb_zipfian;
+pub(crate) mod zipfian;

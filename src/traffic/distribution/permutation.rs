@@ -18,7 +18,7 @@ const ROUNDS: usize = 3;
 
 /// A permutation of the keys in a range.
 #[derive(Debug, Clone, Copy)]
-pub struct KeyPermutation {
+pub(crate) struct KeyPermutation {
     start: u64,
     count: u64,
     mask: u64,
@@ -35,7 +35,7 @@ struct Round {
 impl KeyPermutation {
     /// Creates the permutation of the keys in `range` for the run's `seed`. It is the same in all phases, so popular
     /// keys stay popular.
-    pub fn new(range: &Range<u64>, seed: u64) -> Self {
+    pub(crate) fn new(range: &Range<u64>, seed: u64) -> Self {
         let count = range.end.saturating_sub(range.start).max(1);
         let bits = u64::BITS - (count - 1).leading_zeros();
         let word = |round: usize, part| derive(seed, &[SCATTER, round as u64, part]);
@@ -53,7 +53,7 @@ impl KeyPermutation {
 
     /// Returns the key to which the permutation maps `key`.
     #[inline]
-    pub fn key(&self, key: u64) -> u64 {
+    pub(crate) fn key(&self, key: u64) -> u64 {
         let mut word = key - self.start;
         loop {
             word = self.permute(word);

@@ -16,7 +16,7 @@ use crate::rng::{Stream, below};
 
 /// Draws numbers from 0 on with probabilities proportional to their weights. Clones share the tables.
 #[derive(Debug, Clone)]
-pub struct RejectionTable(Arc<Tables>);
+pub(crate) struct RejectionTable(Arc<Tables>);
 
 #[derive(Debug)]
 struct Tables {
@@ -40,7 +40,7 @@ struct Step {
 impl RejectionTable {
     /// Creates a table with steps of the given `lengths`, starting at 0. Within each step, `weight` must only rise or
     /// only fall. Empty steps are ignored.
-    pub fn new(lengths: impl IntoIterator<Item = u64>, weight: impl Fn(u64) -> f64) -> Self {
+    pub(crate) fn new(lengths: impl IntoIterator<Item = u64>, weight: impl Fn(u64) -> f64) -> Self {
         let (mut first, mut steps) = (0, Vec::new());
         let (mut heights, mut areas) = (Vec::new(), Vec::new());
         for length in lengths.into_iter().filter(|length| *length > 0) {
@@ -64,7 +64,7 @@ impl RejectionTable {
 
     /// Draws a number. `weight` must be the same function as when the table was created.
     #[inline]
-    pub fn draw(&self, stream: &mut Stream, weight: impl Fn(u64) -> f64) -> u64 {
+    pub(crate) fn draw(&self, stream: &mut Stream, weight: impl Fn(u64) -> f64) -> u64 {
         loop {
             let place = self.0.alias.draw(stream);
             let step = self.0.steps[place];

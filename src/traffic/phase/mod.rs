@@ -2,7 +2,7 @@
 
 pub mod batches;
 pub mod encode;
-pub mod insert_sequence;
+mod insert_sequence;
 pub mod own_data;
 pub mod phase_traffic;
 pub mod regenerated_commands;

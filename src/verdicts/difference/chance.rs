@@ -135,7 +135,7 @@ fn trials(metric: Selector<'_>, variant: &VariantRecord) -> f64 {
 
 /// The length of a single pause in `paused`, if it is all that makes its speed clearly worse than that of `other`. A pause of the
 /// machine could have hit either.
-pub fn deciding_pause_s(
+pub(crate) fn deciding_pause_s(
     metric: Selector<'_>,
     paused: &VariantRecord,
     other: &VariantRecord,
@@ -168,7 +168,7 @@ pub fn refused_writes(variant: &VariantRecord) -> f64 {
 }
 
 /// Whether the metric counts failures, or says how clients got over them.
-pub fn is_of_faults(metric: Selector<'_>) -> bool {
+pub(crate) fn is_of_faults(metric: Selector<'_>) -> bool {
     let definition = metric.definition();
     match definition.topic {
         Topic::Requests => definition.kind == FigureKind::Errors,
@@ -178,7 +178,7 @@ pub fn is_of_faults(metric: Selector<'_>) -> bool {
 }
 
 /// Whether errors make `metric` look better than it is. With events, failed requests are the result, and are told with it.
-pub fn is_flattered(metric: Selector<'_>, variant: &VariantRecord) -> bool {
+pub(crate) fn is_flattered(metric: Selector<'_>, variant: &VariantRecord) -> bool {
     let scope = metric.phase().map_or(Scope::ALL, Scope::phase);
     let value = |measure| scope.metric(measure).value(variant).unwrap_or(0.0);
     // An application hides the errors of its cache from its users.

@@ -135,7 +135,7 @@ pub fn is_varied_load(dimension: &Dimension) -> bool {
 }
 
 /// What makes the tasks of the variants with these `values` unequal. That the largest cache has the most hits is no news.
-pub fn grouping(recording: &Recording, metric: Selector<'_>, values: &[Value]) -> Option<Grouping> {
+fn grouping(recording: &Recording, metric: Selector<'_>, values: &[Value]) -> Option<Grouping> {
     if recording
         .plan
         .matrix()

@@ -10,7 +10,7 @@ pub const LOOKS: [usize; 3] = [30, 60, 120];
 /// such launches.
 pub const PAIRS_A_LAUNCH: usize = 10;
 /// Significance level for all metrics together, each time that the test tries to reach a verdict ([`LOOKS`]).
-pub const ALPHA: f64 = 0.022;
+pub(crate) const ALPHA: f64 = 0.022;
 
 /// A metric that an A/B test compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -159,7 +159,7 @@ impl Figure {
     }
 
     /// Whether the figure is the number of requests of a replay.
-    pub fn is_requests(&self) -> bool {
+    pub(crate) fn is_requests(&self) -> bool {
         matches!(
             self.metric,
             AnyMetric::Phase(_, _, PhaseMeasure::Operations)
@@ -167,7 +167,7 @@ impl Figure {
     }
 
     /// The measure, if the figure belongs to one of `phases`.
-    pub fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
+    pub(crate) fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
         match self.metric {
             AnyMetric::Phase(phase, _, measure) if phases.contains(&phase) => Some(measure),
             _ => None,
@@ -204,7 +204,7 @@ impl Figure {
     }
 
     /// Whether a gate always shows the figure, and not only if it has changed.
-    pub fn is_main(&self) -> bool {
+    pub(crate) fn is_main(&self) -> bool {
         use RunMeasure::{BytesPerKey, EvictedKeys, GroupSurvivors, Survivors};
         matches!(
             self.metric,

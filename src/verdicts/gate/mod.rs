@@ -11,7 +11,7 @@
 pub mod ab;
 pub mod ab_decision;
 pub(crate) mod ab_result;
-pub mod batched_latency;
+mod batched_latency;
 pub mod behaviour;
 pub mod changes;
 pub mod checks;
@@ -29,7 +29,7 @@ pub mod settings;
 pub mod side_by_side;
 pub mod traces;
 pub mod unanswered;
-pub mod unverified;
+mod unverified;
 pub mod warm_up;
 
 pub use ab_result::{AbResult, CacheFigures, Contested, Replayed};

@@ -317,7 +317,7 @@ impl Hash {
 
     /// Sets or removes the expiration time of a field. Returns whether the field exists. Only the `hashtable` encoding can store
     /// expiration times, so the hash may change its encoding.
-    pub fn set_expire_time(&mut self, field: &[u8], at: Option<u64>, limits: &Limits) -> bool {
+    pub(crate) fn set_expire_time(&mut self, field: &[u8], at: Option<u64>, limits: &Limits) -> bool {
         if at.is_some() && !matches!(self.0, Repr::Expiring(_)) && self.contains(field) {
             self.convert_to_hashtable(limits);
             if let Repr::Table(table) = &mut self.0 {
@@ -334,7 +334,7 @@ impl Hash {
 
     /// Returns the earliest expiration time of all fields in Unix milliseconds.
     #[inline]
-    pub fn next_expire_time(&self) -> Option<u64> {
+    pub(crate) fn next_expire_time(&self) -> Option<u64> {
         let Repr::Expiring(fields) = &self.0 else {
             return None;
         };
@@ -343,7 +343,7 @@ impl Hash {
 
     /// Removes up to `most` fields that expired at or before `now`, the earliest first. Returns the number of removed
     /// fields.
-    pub fn remove_expired(&mut self, now: u64, most: usize) -> usize {
+    pub(crate) fn remove_expired(&mut self, now: u64, most: usize) -> usize {
         let Repr::Expiring(fields) = &mut self.0 else {
             return 0;
         };

@@ -217,7 +217,7 @@ impl List {
     }
 
     /// Removes up to `most` elements that equal `element`, starting at one end. Returns how many were removed.
-    pub fn remove_equal(
+    pub(crate) fn remove_equal(
         &mut self,
         element: &[u8],
         from: End,
@@ -242,7 +242,7 @@ impl List {
     }
 
     /// Returns the elements from index `start` towards the tail.
-    pub fn iter_from(&self, start: usize) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn iter_from(&self, start: usize) -> impl Iterator<Item = &[u8]> {
         let found = match &self.0 {
             Repr::One(node) => node
                 .seek(start)
@@ -254,7 +254,7 @@ impl List {
     }
 
     /// Returns the elements from index `start` towards the head.
-    pub fn iter_back_from(&self, start: usize) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn iter_back_from(&self, start: usize) -> impl Iterator<Item = &[u8]> {
         let found = match &self.0 {
             Repr::One(node) => node
                 .seek(start)

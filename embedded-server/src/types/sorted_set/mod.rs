@@ -56,7 +56,7 @@ struct ScoredMembers;
 
 /// The lower or upper limit of a range of scores, as in ZRANGE with BYSCORE.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct ScoreBound {
+pub(crate) struct ScoreBound {
     /// The score, or an infinity for a range without this bound.
     pub score: f64,
     /// Whether the range excludes members with exactly this score.
@@ -65,7 +65,7 @@ pub struct ScoreBound {
 
 /// The lower or upper limit of a range of members that all have the same score, as in ZRANGE with BYLEX.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LexBound<'a> {
+pub(crate) enum LexBound<'a> {
     /// The limit `-` in ZRANGE with BYLEX, which is below every member.
     Lowest,
     /// The limit `+` in ZRANGE with BYLEX, which is above every member.
@@ -239,13 +239,13 @@ impl SortedSet {
 
     /// Creates an empty sorted set in the `skiplist` encoding, to load an RDB value. After all members are added, the caller must
     /// call [`shrink_to_encoding`](Self::shrink_to_encoding).
-    pub fn with_skiplist_encoding(limits: &Limits) -> Self {
+    pub(crate) fn with_skiplist_encoding(limits: &Limits) -> Self {
         SortedSet(Repr::Tree(Large::of(std::iter::empty(), 0, limits)))
     }
 
     /// Changes the sorted set to a packed list if all its members fit. As when Redis loads an RDB file, a score of -0
     /// stays as it is in a large sorted set and becomes 0 in a packed list.
-    pub fn shrink_to_encoding(&mut self, limits: &Limits) {
+    pub(crate) fn shrink_to_encoding(&mut self, limits: &Limits) {
         let fits = self.len() <= limits.zset_max_listpack_entries
             && self
                 .iter()
@@ -308,7 +308,7 @@ impl SortedSet {
     /// Calls `decide` with the current score of a member, or `None` if it does not exist, and sets the score that `decide`
     /// returns. If `decide` returns `None`, nothing changes. The new score must not be NaN. Returns the previous score.
     #[inline]
-    pub fn upsert(
+    pub(crate) fn upsert(
         &mut self,
         member: &[u8],
         limits: &Limits,
@@ -373,14 +373,14 @@ impl SortedSet {
     }
 
     /// Returns the ranks of all members whose scores are between `min` and `max`.
-    pub fn ranks_by_score(&self, min: ScoreBound, max: ScoreBound) -> Range<usize> {
+    pub(crate) fn ranks_by_score(&self, min: ScoreBound, max: ScoreBound) -> Range<usize> {
         let start = self.count_before(|score, _| min.begins_after(score));
         let end = self.count_before(|score, _| max.reaches(score));
         start..end.max(start)
     }
 
     /// Returns the ranks of all members between `min` and `max` in byte order. All members must have the same score.
-    pub fn ranks_by_lex(&self, min: LexBound<'_>, max: LexBound<'_>) -> Range<usize> {
+    pub(crate) fn ranks_by_lex(&self, min: LexBound<'_>, max: LexBound<'_>) -> Range<usize> {
         let start = self.count_before(|_, member| min.begins_after(member()));
         let end = self.count_before(|_, member| max.reaches(member()));
         start..end.max(start)
@@ -397,7 +397,7 @@ impl SortedSet {
     }
 
     /// Returns the members with these ranks and their scores, in descending order.
-    pub fn range_back(&self, ranks: Range<usize>) -> Iter<'_> {
+    pub(crate) fn range_back(&self, ranks: Range<usize>) -> Iter<'_> {
         self.walk(ranks, true)
     }
 
@@ -407,7 +407,7 @@ impl SortedSet {
     }
 
     /// Removes the members with these ranks. Returns the number of removed members.
-    pub fn remove_range(&mut self, ranks: Range<usize>) -> usize {
+    pub(crate) fn remove_range(&mut self, ranks: Range<usize>) -> usize {
         let end = ranks.end.min(self.len());
         let count = end.saturating_sub(ranks.start);
         match &mut self.0 {

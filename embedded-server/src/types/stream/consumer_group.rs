@@ -13,7 +13,7 @@ const CONSUMER_BYTES: usize = 128;
 
 /// The number that identifies a consumer within its group. After the consumer is deleted, a new one can get the same
 /// number.
-pub type ConsumerId = u32;
+pub(crate) type ConsumerId = u32;
 
 /// A pending entry of a stream: an entry that was delivered to a consumer and not acknowledged yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,17 +87,17 @@ impl Group {
     }
 
     /// Returns the consumers in the order of their names.
-    pub fn consumers(&self) -> impl Iterator<Item = &Consumer> {
+    pub(crate) fn consumers(&self) -> impl Iterator<Item = &Consumer> {
         self.by_name.values().filter_map(|&id| self.consumer(id))
     }
 
     /// Returns the number of consumers in the group.
-    pub fn consumer_count(&self) -> usize {
+    pub(crate) fn consumer_count(&self) -> usize {
         self.by_name.len()
     }
 
     /// Returns the number that identifies the consumer with this name, or `None` if the group has no such consumer.
-    pub fn find_consumer(&self, name: &[u8]) -> Option<ConsumerId> {
+    pub(crate) fn find_consumer(&self, name: &[u8]) -> Option<ConsumerId> {
         self.by_name.get(name).copied()
     }
 
@@ -107,14 +107,14 @@ impl Group {
     }
 
     /// Records that a command from this consumer arrived at `now`, in Unix milliseconds.
-    pub fn update_seen_time(&mut self, id: ConsumerId, now: u64) {
+    pub(crate) fn update_seen_time(&mut self, id: ConsumerId, now: u64) {
         if let Some(Some(consumer)) = self.consumers.get_mut(id as usize) {
             consumer.seen_at = now;
         }
     }
 
     /// Returns the number that identifies the consumer with this name, and whether this call created the consumer.
-    pub fn get_or_create_consumer(&mut self, name: &[u8], now: u64) -> (ConsumerId, bool) {
+    pub(crate) fn get_or_create_consumer(&mut self, name: &[u8], now: u64) -> (ConsumerId, bool) {
         if let Some(id) = self.find_consumer(name) {
             return (id, false);
         }
@@ -138,7 +138,7 @@ impl Group {
 
     /// Deletes a consumer and its pending entries. Returns the number of these entries, or `None` if the consumer does
     /// not exist.
-    pub fn remove_consumer(&mut self, name: &[u8]) -> Option<usize> {
+    pub(crate) fn remove_consumer(&mut self, name: &[u8]) -> Option<usize> {
         let id = self.by_name.remove(name)?;
         let consumer = self.consumers.get_mut(id as usize)?.take()?;
         self.free.push(id);
@@ -164,7 +164,7 @@ impl Group {
 
     /// Removes a stream entry from the pending entries of the group, as XACK does. Returns whether the entry was
     /// pending.
-    pub fn acknowledge(&mut self, entry: StreamId) -> bool {
+    pub(crate) fn acknowledge(&mut self, entry: StreamId) -> bool {
         let Some(pending) = self.pending.remove(&entry) else {
             return false;
         };
@@ -176,7 +176,7 @@ impl Group {
 
     /// Returns the pending entries in a range of IDs, in order. If `consumer` is set, only the pending entries of this
     /// consumer are returned.
-    pub fn pending_in(
+    pub(crate) fn pending_in(
         &self,
         ids: RangeInclusive<StreamId>,
         consumer: Option<ConsumerId>,

@@ -4,8 +4,8 @@ mod block;
 mod consumer_group;
 mod id;
 
-pub use block::{Entry, Fields};
-pub use consumer_group::{Consumer, ConsumerId, Group, Pending};
+pub(crate) use block::Entry;
+pub(crate) use consumer_group::{Consumer, ConsumerId, Group, Pending};
 pub use id::StreamId;
 
 use super::limits::Limits;
@@ -103,14 +103,14 @@ impl Stream {
     }
 
     /// Returns the ID of the first entry, or 0-0 if the stream is empty.
-    pub fn first_id(&self) -> StreamId {
+    pub(crate) fn first_id(&self) -> StreamId {
         self.range(StreamId::MIN..=StreamId::MAX)
             .next()
             .map_or(StreamId::MIN, |entry| entry.id)
     }
 
     /// Returns the ID of the last entry that was not deleted, or 0-0 if the stream is empty.
-    pub fn newest_id(&self) -> StreamId {
+    pub(crate) fn newest_id(&self) -> StreamId {
         self.range_back(StreamId::MIN..=StreamId::MAX)
             .next()
             .map_or(StreamId::MIN, |entry| entry.id)
@@ -118,7 +118,7 @@ impl Stream {
 
     /// Returns the number of nodes that Redis's radix tree has for the same blocks, for the reply of XINFO STREAM. The tree has a
     /// node for each branch, for each compressed sequence of bytes and for each block.
-    pub fn radix_nodes(&self) -> usize {
+    pub(crate) fn radix_nodes(&self) -> usize {
         let keys: Vec<[u8; 16]> = self.blocks.keys().map(|id| id.to_bytes()).collect();
         radix_nodes(&keys, 0).max(1)
     }
@@ -168,7 +168,7 @@ impl Stream {
     }
 
     /// Returns the entries in a range of IDs in descending order.
-    pub fn range_back(&self, ids: RangeInclusive<StreamId>) -> impl Iterator<Item = Entry<'_>> {
+    pub(crate) fn range_back(&self, ids: RangeInclusive<StreamId>) -> impl Iterator<Item = Entry<'_>> {
         let (start, end) = ids.into_inner();
         let entries = self
             .blocks_in(start, end)
@@ -226,7 +226,7 @@ impl Stream {
 
     /// Returns whether an entry with the ID `start` or a higher one may have been deleted. The number of entries after `start` is
     /// then unknown.
-    pub fn has_gap_from(&self, start: StreamId) -> bool {
+    fn has_gap_from(&self, start: StreamId) -> bool {
         !self.is_empty()
             && !self.max_deleted_id.is_zero()
             && self.first_id() <= self.max_deleted_id
@@ -287,12 +287,12 @@ impl Stream {
     }
 
     /// Returns a mutable reference to the consumer group with this name.
-    pub fn group_mut(&mut self, name: &[u8]) -> Option<&mut Group> {
+    pub(crate) fn group_mut(&mut self, name: &[u8]) -> Option<&mut Group> {
         self.groups.get_mut(name)
     }
 
     /// Adds a consumer group to the stream. Returns false if the name is already used.
-    pub fn add_group(&mut self, name: &[u8], group: Group) -> bool {
+    pub(crate) fn add_group(&mut self, name: &[u8], group: Group) -> bool {
         let new = !self.groups.contains_key(name);
         if new {
             self.groups.insert(name.into(), group);
@@ -301,18 +301,18 @@ impl Stream {
     }
 
     /// Removes a consumer group from the stream. Returns whether it existed.
-    pub fn remove_group(&mut self, name: &[u8]) -> bool {
+    pub(crate) fn remove_group(&mut self, name: &[u8]) -> bool {
         self.groups.remove(name).is_some()
     }
 
     /// Removes a consumer group temporarily, so that the caller can change it while it reads the entries of the stream.
     /// [`Stream::attach_group`] adds it again.
-    pub fn detach_group(&mut self, name: &[u8]) -> Option<Group> {
+    pub(crate) fn detach_group(&mut self, name: &[u8]) -> Option<Group> {
         self.groups.get_mut(name).map(std::mem::take)
     }
 
     /// Adds a consumer group again that [`Stream::detach_group`] removed.
-    pub fn attach_group(&mut self, name: &[u8], group: Group) {
+    pub(crate) fn attach_group(&mut self, name: &[u8], group: Group) {
         if let Some(slot) = self.groups.get_mut(name) {
             *slot = group;
         }

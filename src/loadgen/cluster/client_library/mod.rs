@@ -157,7 +157,7 @@ impl Library {
 
     /// Returns what the subscribers of the library do when their subscriptions end. `None` if it cannot subscribe.
     #[must_use]
-    pub fn resubscriptions(&self) -> Option<Resubscriptions> {
+    pub(crate) fn resubscriptions(&self) -> Option<Resubscriptions> {
         self.settings.resubscriptions
     }
 

@@ -28,7 +28,7 @@ pub const COMMAND_BYTES_MAX: u64 = 1 << 30;
 pub const DISORDER_MAX_US: u64 = 100_000;
 
 /// The byte of which the stand-ins for values consist.
-pub const FILLER: u8 = b'x';
+pub(crate) const FILLER: u8 = b'x';
 
 /// The `program` of a trace that stands for a log of memcached.
 pub(super) const MEMCACHED_WATCH: &str = "memcached's watch";

@@ -116,7 +116,7 @@ impl AbMetric {
         Self::ALL.into_iter().find(is_called)
     }
 
-    pub fn default_tolerance(self) -> Amount {
+    pub(crate) fn default_tolerance(self) -> Amount {
         self.row().2
     }
 
