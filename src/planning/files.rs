@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::stale_logs::{self, GivenLog, Relation};
 use cachebench_capture::memcached::texts::{self, Texts};
-use cachebench_capture::monitoring::{Exports, Format};
+use cachebench_capture::monitoring::{Exports, Format, OutputTimes};
 use cachebench_capture::names::WHOLE;
 use cachebench_capture::pasted;
 use cachebench_capture::rdb;
@@ -36,6 +36,7 @@ pub struct Files {
     pub stale_logs: Vec<PathBuf>,
     samples: Vec<(PathBuf, Capture)>,
     infos: Vec<String>,
+    info_times: OutputTimes,
     /// The exports of a monitoring system while they are read, and afterwards.
     exports: Option<Exports>,
     monitored: Option<Saved>,
@@ -102,8 +103,9 @@ impl Files {
         if let Some(format) = Format::of(&text) {
             let decoded =
                 input::decoded(file, begin.len() as u64).map_err(|error| error.to_string());
+            let exports = self.exports.get_or_insert_default();
             return decoded
-                .and_then(|(_, file)| self.exports.get_or_insert_default().read(format, file))
+                .and_then(|(_, file)| exports.begin_file(&name.to_string()).read(format, file))
                 .map_err(|error| BadInput(format!("{name}: {error}")));
         }
         // A list of keys may begin with a hash tag, as in `{user}:1`.
@@ -114,12 +116,13 @@ impl Files {
         } else if !is_info && object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
             key_sample::read(file).map_err(|error| error.to_string())
         } else {
-            match is_info {
-                true => self.infos.push(
-                    read_text(path, INFO_BYTES_MAX, "an output of INFO")
-                        .map_err(|error| BadInput(error.to_string()))?,
-                ),
-                false => self.logs.push(path.to_owned()),
+            if is_info {
+                let info = read_text(path, INFO_BYTES_MAX, "an output of INFO")
+                    .map_err(|error| BadInput(error.to_string()))?;
+                self.info_times.add(&name.to_string(), &info);
+                self.infos.push(info);
+            } else {
+                self.logs.push(path.to_owned());
             }
             return Ok(());
         };
@@ -134,6 +137,7 @@ impl Files {
 
     /// Makes one history of the exports and one sample of the replies of a memcached, after all files have been added.
     pub fn join_texts(&mut self) -> Result<(), BadInput> {
+        self.info_times.check().map_err(BadInput)?;
         self.monitored = self
             .exports
             .take()

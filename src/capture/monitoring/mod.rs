@@ -7,6 +7,7 @@ mod prometheus;
 #[cfg(test)]
 mod tests;
 mod title;
+mod times;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
@@ -16,6 +17,8 @@ use cachebench_model::stats::format;
 use cachebench_sizing::monitoring::History;
 use cachebench_sizing::monitoring::series::{AllSeries, Kind, Metric, Name, Point};
 use title::{Function, Nodes, Title};
+use times::ExportTimes;
+pub use times::OutputTimes;
 
 /// The most points of all series together, which take 16 bytes each. Series of more than six hours keep one point per minute.
 const POINTS_MAX: usize = 100_000_000;
@@ -83,6 +86,7 @@ impl Format {
 #[derive(Debug, Default)]
 pub struct Exports {
     series: AllSeries,
+    times: ExportTimes,
     /// The titles of the series that are no known metric.
     unknown: BTreeSet<String>,
     nodes: Nodes,
@@ -112,6 +116,12 @@ fn metric(title: &str) -> Option<(Metric, &'static str)> {
 }
 
 impl Exports {
+    /// Names the file that is read next, for errors that show only when all files are known.
+    pub fn begin_file(&mut self, name: &str) -> &mut Self {
+        self.times.file = name.into();
+        self
+    }
+
     pub fn read(&mut self, format: Format, file: impl BufRead) -> Result<(), String> {
         match format {
             Format::Prometheus => prometheus::read(self, file),
@@ -127,6 +137,7 @@ impl Exports {
         };
         points.retain(|(_, value)| !value.is_nan());
         points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        self.times.add(&points);
         let is_of_cloudwatch = !known.starts_with("redis_");
         if *self.is_of_cloudwatch.get_or_insert(is_of_cloudwatch) != is_of_cloudwatch {
             return Err("series of CloudWatch and of redis_exporter would count each node twice; give one of the two".to_owned());
@@ -173,6 +184,7 @@ impl Exports {
 
     /// Returns what all files say together. The notes of the history say what is lacking.
     pub fn finish(mut self) -> Result<Saved, String> {
+        self.times.check()?;
         if let Some((label, _)) = self
             .is_complete
             .values()

@@ -19,7 +19,7 @@ const FIELDS: [(Metric, &str); 10] = [
 ];
 
 /// The seconds since the Unix epoch at which an output was made, if it says that.
-fn clock_s(info: &Info) -> Option<f64> {
+pub(super) fn clock_s(info: &Info) -> Option<f64> {
     let number = |name| info.text(name).parse::<f64>().ok();
     let of_scrape = || Some(number("start_time_seconds")? + uptime_s(info) as f64);
     number("server_time_usec")

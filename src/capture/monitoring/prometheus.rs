@@ -56,7 +56,8 @@ fn points(list: &str) -> Option<Vec<Point>> {
     let mut start = 0;
     let mut quotes = memchr::memchr_iter(b'"', list.as_bytes());
     while let Some((open, close)) = quotes.next().zip(quotes.next()) {
-        let time = list[start..open].trim_matches(|letter: char| !letter.is_ascii_digit());
+        let time = list[start..open]
+            .trim_matches(|letter: char| !letter.is_ascii_digit() && letter != '-');
         points.push((
             time.parse().ok()?,
             list[open + 1..close].parse().unwrap_or(f64::NAN),

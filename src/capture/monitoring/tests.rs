@@ -99,6 +99,44 @@ fn read(files: &[String]) -> Result<History, String> {
 }
 
 #[test]
+fn a_stray_time_is_refused_in_each_format() {
+    let (of_prometheus, of_cloudwatch) = (
+        prometheus(0..=STEPS),
+        cloudwatch(0..=STEPS, "Sum", "Complete"),
+    );
+    for (file, usual, stray, named) in [
+        (
+            &of_prometheus,
+            "[1799021100,",
+            "[1799021100000,",
+            "1799021100000 s",
+        ),
+        (&of_prometheus, "[1799021100,", "[-5,", "1969-12-31"),
+        (
+            &of_cloudwatch,
+            "2027-01-04T00:05",
+            "1970-01-01T00:00",
+            "1970-01-01",
+        ),
+        (
+            &grafana(),
+            "2027-01-04 00:05",
+            "0027-01-04 00:05",
+            "0027-01-04",
+        ),
+        (
+            &grafana(),
+            "2027-01-06 00:05",
+            "2028-01-06 00:05",
+            "2028-01-06",
+        ),
+    ] {
+        let error = read(&[file.replacen(usual, stray, 1)]).unwrap_err();
+        assert!(error.contains(&format!("the time {named}")), "{error}");
+    }
+}
+
+#[test]
 fn all_five_forms_give_the_same_busiest_hour() {
     let outputs = |form: fn(i64, [f64; 3]) -> String| {
         let texts = (0..=STEPS)

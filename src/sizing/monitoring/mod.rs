@@ -19,6 +19,8 @@ use crate::model::day::{DAY_S, HOUR_S};
 use crate::model::members::{quantile, sorted};
 use cachebench_model::stats::format;
 
+/// The longest time that series may cover, which is ten years.
+pub const SECONDS_MAX: f64 = 3650.0 * DAY_S;
 /// The busiest time is an hour if the series have this number of hours. Shorter ones get a shorter time, down to a minute.
 const PERIODS_MIN: f64 = 48.0;
 /// The most steps in that time.
@@ -127,7 +129,7 @@ fn requests(node: &Node, step: usize) -> f64 {
 }
 
 impl History {
-    /// Returns nothing unless the hits and the misses have two points each.
+    /// Returns nothing unless the hits and the misses have two points each, within [`SECONDS_MAX`].
     pub fn of(mut all: AllSeries) -> Option<Self> {
         all.finish();
         all.has(Metric::Hits).then_some(())?;
@@ -137,6 +139,9 @@ impl History {
             .map(|points| points[points.len() - 1].0)
             .reduce(f64::max)?
             - from_s;
+        if seconds > SECONDS_MAX {
+            return None;
+        }
         let period_s = (seconds / PERIODS_MIN).clamp(60.0, HOUR_S).min(seconds);
         let step_s = misses()
             .map(|points| usual_step_s(points))

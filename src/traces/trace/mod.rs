@@ -29,6 +29,7 @@ pub mod recorded;
 pub mod replayed;
 mod rows;
 mod spelled;
+mod stray_time;
 pub mod survey;
 mod text;
 mod time;

@@ -9,6 +9,7 @@ pub(super) mod start;
 use std::ops::Range;
 
 use super::decompress::{Gap, Lines};
+use super::stray_time::RowsByDay;
 use super::survey::{Row, Steps};
 use super::text::{Text, lines};
 use super::{Action, Exchange, Fault, Reader, Request, SinceFirst, shown};
@@ -324,9 +325,16 @@ fn command(
     Ok((head, rest))
 }
 
+/// Since 2001, the seconds of a time have ten digits.
+const WHOLE_TIME_MIN_S: u128 = 1_000_000_000;
+
 /// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. Returns `None` if its lines must
-/// be sorted instead. Unreadable text stays in the last part, whose reader reports the error. Adds the number of commands to `commands`.
-pub(super) fn logs_in(text: Text, commands: &mut u64) -> Option<Vec<Range<u64>>> {
+/// be sorted instead. Unreadable text stays in the last part, whose reader reports the error. Adds the commands to `commands` and `days`.
+pub(super) fn logs_in(
+    text: Text,
+    commands: &mut u64,
+    days: &mut RowsByDay,
+) -> Option<Vec<Range<u64>>> {
     let (mut steps, mut first_ns, mut has_own_starts) = (Steps::default(), None, true);
     let (clock, bytes) = Clock::of(text.bytes).ok()?;
     let (mut lines, mut starts) = (Lines::new(bytes), vec![0]);
@@ -339,6 +347,10 @@ pub(super) fn logs_in(text: Text, commands: &mut u64) -> Option<Vec<Range<u64>>>
                 Err(_) => break,
             }
         };
+        // The first line of a file can lack the first digits of its time, and the reader skips it then.
+        if offset > 0 || head.time_ns / 1_000_000_000 >= WHOLE_TIME_MIN_S {
+            days.add(head.time_ns.cast_signed(), offset);
+        }
         *commands += 1;
         steps.add(head.time_ns.cast_signed());
         let covered_ns = u128::saturating_sub(latest_ns, *first_ns.get_or_insert(head.time_ns));
@@ -372,7 +384,7 @@ pub(super) fn introduction(begin: &[u8]) -> Option<usize> {
         .collect();
     let first = times.iter().position(Option::is_some)?;
     // If the file begins within a line, the first time can lack its first digits.
-    let is_cut = matches!(times[..], [Some(cut), Some(next), ..] if cut < 1_000_000_000 && next > cut + 500_000_000);
+    let is_cut = matches!(times[..], [Some(cut), Some(next), ..] if cut < WHOLE_TIME_MIN_S && next > cut + 500_000_000);
     Some(first + usize::from(is_cut))
 }
 

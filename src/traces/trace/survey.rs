@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::decompress::{Bytes, unpacked};
+use super::stray_time::RowsByDay;
 use super::text::text;
 use super::{Fault, Format, Records, TraceError, located, monitor, recorded, records};
 
@@ -88,16 +89,25 @@ impl Survey {
             self.remark = records.remark();
             return Ok(());
         }
+        let mut days = RowsByDay::default();
         if *format != Format::Monitor {
             let mut steps = Steps::default();
             // The reader of the requests reports a damaged row, if a phase gets that far.
-            let _ = for_each_row(bytes, format, false, |row| steps.add(row.time_ns));
+            let _ = for_each_row(bytes, format, false, |row| {
+                steps.add(row.time_ns);
+                days.add(row.time_ns, row.bytes.start);
+            });
+            days.check()?;
             if steps.down == 0 {
                 return Ok(());
             }
-        } else if let Some(parts) = monitor::logs_in(text(bytes)?, &mut self.commands) {
-            self.parts = parts;
-            return Ok(());
+        } else {
+            let parts = monitor::logs_in(text(bytes)?, &mut self.commands, &mut days);
+            days.check()?;
+            if let Some(parts) = parts {
+                self.parts = parts;
+                return Ok(());
+            }
         }
         let (mut rows, mut steps) = (Vec::new(), Steps::default());
         let dropped = for_each_row(open()?, format, true, |row| {
