@@ -43,9 +43,12 @@ fn a_report_keeps_the_files_of_the_user_and_replaces_its_own() {
         "m.md",
     ];
     keeps(&place, line, &names);
-    // The folder of an earlier release has no list.
+    makes_no_copy(&place, &format!("{line} --set keys.count=150"));
+    // Without a list, as in a copied folder, nothing shows whether results were edited.
     fs::remove_file(place.folder().join(".cachebench-files")).unwrap();
-    makes_no_copy(&place, &format!("{line} --set keys.count=200"));
+    let ending = place.must_end(0, &format!("{line} --set keys.count=200"));
+    ending.must_be(0, &["recording.old-2.json"]);
+    assert!(!ending.stderr.contains("report.old-"));
 
     save(&place, "plots/latency_by_percentile.png", "mine");
     let ending = place.must_end(0, "run workload.yaml --out . --set survival.csv=none");

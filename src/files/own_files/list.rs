@@ -1,15 +1,16 @@
 //! The hidden file in which a folder lists what cachebench wrote into it and into its `plots/`.
 //!
-//! A list that is missing, damaged or not writable is no error. Files are then known by their
-//! signatures, like those of earlier releases, and the others are kept with a warning.
+//! A list that is missing, damaged or not writable is no error. Pages, plots and tables are then known by their
+//! signatures, and all other files are kept with a warning.
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Read as _;
+use std::io::{self, Read};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::Xxh3;
 
 use super::PLOTS_FOLDER;
 
@@ -17,33 +18,46 @@ use super::PLOTS_FOLDER;
 pub(super) const LIST_FILE: &str = ".cachebench-files";
 /// Enough for 100,000 files.
 const LIST_BYTES_MAX: u64 = 16 << 20;
-/// Covers usual pages and plots. In larger tables and logs, an edit almost always changes the size.
-const HASHED_BYTES_MAX: u64 = 2 << 20;
+/// The beginning of a file has a hash of its own, because older lists have only that one.
+const BEGIN_BYTES: u64 = 2 << 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Checksum {
     bytes: u64,
     xxh3: u64,
+    rest_xxh3: Option<u64>,
 }
 
 impl Checksum {
     fn of(path: &Path) -> Option<Self> {
         let bytes = path.metadata().ok().filter(|found| found.is_file())?.len();
-        let mut begin = Vec::new();
-        File::open(path)
-            .ok()?
-            .take(HASHED_BYTES_MAX)
-            .read_to_end(&mut begin)
-            .ok()?;
+        let file = File::open(path).ok()?;
+        let xxh3 = hash((&file).take(BEGIN_BYTES)).ok()?;
+        let rest_xxh3 = if bytes > BEGIN_BYTES {
+            Some(hash(&file).ok()?)
+        } else {
+            None
+        };
         Some(Self {
             bytes,
-            xxh3: xxhash_rust::xxh3::xxh3_64(&begin),
+            xxh3,
+            rest_xxh3,
         })
     }
 
     pub(super) fn proves_equal(path: &Path, other: &Path) -> bool {
-        Self::of(path)
-            .is_some_and(|sum| sum.bytes <= HASHED_BYTES_MAX && Self::of(other) == Some(sum))
+        Self::of(path).is_some_and(|sum| Self::of(other) == Some(sum))
+    }
+}
+
+fn hash(mut content: impl Read) -> io::Result<u64> {
+    let mut hasher = Xxh3::new();
+    let mut buffer = vec![0; 64 << 10];
+    loop {
+        match content.read(&mut buffer)? {
+            0 => return Ok(hasher.digest()),
+            bytes => hasher.update(&buffer[..bytes]),
+        }
     }
 }
 
@@ -95,20 +109,39 @@ impl FileList {
 
     /// Returns `None` for a file that is not listed.
     pub(super) fn is_unchanged(&self, path: &Path) -> Option<bool> {
-        Some(Some(self.files.get(&name_of(path))?.checksum) == Checksum::of(path))
+        let listed = self.files.get(&name_of(path))?.checksum;
+        Some(Checksum::of(path).is_some_and(|found| {
+            found.bytes == listed.bytes
+                && found.xxh3 == listed.xxh3
+                && (listed.rest_xxh3.is_none() || found.rest_xxh3 == listed.rest_xxh3)
+        }))
     }
 
     pub(super) fn page_of(&self, path: &Path) -> Option<&str> {
         self.files.get(&name_of(path))?.page.as_deref()
     }
 
-    pub(super) fn add(&mut self, path: &Path, page: Option<&str>) {
+    pub(super) fn add(&mut self, path: &Path) {
         if self.locked.is_some()
             && let Some(checksum) = Checksum::of(path)
         {
-            let page = page.map(str::to_owned);
-            self.files
-                .insert(name_of(path), ListedFile { checksum, page });
+            self.files.insert(
+                name_of(path),
+                ListedFile {
+                    checksum,
+                    page: None,
+                },
+            );
+        }
+    }
+
+    /// Notes that `path` belongs to the report with the HTML file `page`. A listed file is not read again.
+    pub(super) fn assign(&mut self, path: &Path, page: &str) {
+        if !self.files.contains_key(&name_of(path)) {
+            self.add(path);
+        }
+        if let Some(file) = self.files.get_mut(&name_of(path)) {
+            file.page = Some(page.to_owned());
         }
     }
 

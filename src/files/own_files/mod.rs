@@ -29,6 +29,8 @@ enum KeepReason {
     Foreign,
     #[error("has changed since cachebench wrote it")]
     Edited,
+    #[error("contains results that may have been edited")]
+    UnlistedResults,
     #[error("contains another kind of results")]
     OtherResults,
 }
@@ -47,10 +49,12 @@ fn keep_reason(path: &Path, new: Option<&Signature>, list: &FileList) -> Option<
         return Some(KeepReason::Input);
     }
     match (Signature::of(path), list.is_unchanged(path)) {
-        // Scripts copy and reformat results, so their checksums say nothing.
-        (Some(old @ (Signature::Json(_) | Signature::Trace)), _) => {
-            (new != Some(&old)).then_some(KeepReason::OtherResults)
+        (Some(old @ (Signature::Json(_) | Signature::Trace)), _) if new != Some(&old) => {
+            Some(KeepReason::OtherResults)
         }
+        // A trace is replaced only if the user asks for that.
+        (Some(Signature::Trace), _) => None,
+        (Some(Signature::Json(_)), None) => Some(KeepReason::UnlistedResults),
         (_, Some(false)) => Some(KeepReason::Edited),
         (None, None) => Some(KeepReason::Foreign),
         _ => None,
@@ -66,8 +70,8 @@ pub fn is_ours(path: &Path) -> bool {
 pub(crate) fn put_in_place(temporary: &Path, path: &Path) -> io::Result<()> {
     let signature = Signature::of(temporary);
     let mut list = match signature {
-        Some(_) => FileList::open(path),
-        None => FileList::open_or_create(path),
+        Some(Signature::Trace | Signature::Other) => FileList::open(path),
+        Some(Signature::Json(_)) | None => FileList::open_or_create(path),
     };
     if let Some(reason) = keep_reason(path, signature.as_ref(), &list)
         && (reason == KeepReason::Link || !Checksum::proves_equal(temporary, path))
@@ -76,7 +80,7 @@ pub(crate) fn put_in_place(temporary: &Path, path: &Path) -> io::Result<()> {
     }
     fs::rename(temporary, path)?;
     command::note_written(path);
-    list.add(path, None);
+    list.add(path);
     list.save();
     Ok(())
 }
@@ -118,7 +122,7 @@ pub fn before_overwriting(path: &Path, new: Option<&Signature>) -> io::Result<()
 pub fn after_overwriting(path: &Path) {
     if let Some(file) = regular_target(path) {
         let mut list = FileList::open_or_create(&file);
-        list.add(&file, None);
+        list.add(&file);
         list.save();
     }
 }
@@ -161,9 +165,7 @@ pub fn finish_report(
 ) -> Result<(), WriteError> {
     let page_name = list::name_of(page);
     let mut list = FileList::open_or_create(page);
-    files
-        .iter()
-        .for_each(|file| list.add(file, Some(&page_name)));
+    files.iter().for_each(|file| list.assign(file, &page_name));
     list.save();
     let mut stale = list.files_in_folder();
     stale.retain(|path| {

@@ -57,11 +57,28 @@ fn foreign_and_edited_files_are_kept_once() {
 #[test]
 fn results_replace_only_results_of_their_kind() {
     let folder = Folder::new();
-    folder.user_writes("a.json", r#"{"keys": 1, "schema": "cachebench.capture/1"}"#);
+    folder.we_write("a.json", r#"{"keys": 1, "schema": "cachebench.capture/1"}"#);
     folder.we_write("a.json", r#"{"schema":"cachebench.capture/1"}"#);
     assert_eq!(folder.names(), ["a.json"]);
     folder.we_write("a.json", r#"{"schema":"cachebench.gate/1"}"#);
     assert_eq!(folder.names(), ["a.json", "a.old-1.json"]);
+}
+
+#[test]
+fn edited_and_copied_results_are_kept() {
+    let folder = Folder::new();
+    let padding = " ".repeat(3 << 20);
+    let results =
+        |note| format!(r#"{{"schema":"cachebench.recording/1",{padding}"note":"{note}"}}"#);
+    folder.user_writes("a.json", &results("copy"));
+    folder.we_write("a.json", &results("ours"));
+    // This edit changes neither the size nor the beginning.
+    folder.user_writes("a.json", &results("mine"));
+    folder.we_write("a.json", &results("next"));
+    folder.we_write("a.json", &results("last"));
+    assert_eq!(folder.names(), ["a.json", "a.old-1.json", "a.old-2.json"]);
+    assert!(folder.text("a.old-1.json") == results("copy"));
+    assert!(folder.text("a.old-2.json") == results("mine"));
 }
 
 #[test]
