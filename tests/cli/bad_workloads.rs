@@ -176,7 +176,8 @@ fn one_mistake_does_not_hide_another() {
 fn files_that_are_no_workloads_are_refused() {
     Ending::of(cachebench().args(["check", "no-such-file.yaml"]))
         .must_be(2, &["no-such-file.yaml"]);
-    Ending::of(cachebench().arg("check").arg(std::env::temp_dir())).must_be(2, &[]);
+    let empty = tempfile::tempdir().unwrap();
+    Ending::of(cachebench().arg("check").arg(empty.path())).must_be(2, &[]);
     for text in ["", "- a list\n", "just words", "\u{0}"] {
         let place = Place::with(text);
         Ending::of(cachebench().arg("check").arg(place.workload())).must_be(2, &["workload.yaml"]);

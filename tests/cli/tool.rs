@@ -97,13 +97,14 @@ impl Place {
 }
 
 /// Returns a command for the program built for this test. It prints without colours and runs outside the project
-/// folder.
+/// folder, where other programs leave no workloads.
 pub(crate) fn cachebench() -> Command {
     limit_blocking();
+    let user = rustix::process::getuid().as_raw();
+    let folder = std::env::temp_dir().join(format!("cachebench-tests-of-{user}"));
+    fs::create_dir_all(&folder).expect("a folder to run in");
     let mut command = crate::common::verbose_cachebench();
-    command
-        .env("NO_COLOR", "1")
-        .current_dir(std::env::temp_dir());
+    command.env("NO_COLOR", "1").current_dir(folder);
     command
 }
 
