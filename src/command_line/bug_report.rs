@@ -11,6 +11,7 @@ pub(super) fn ask_on_panic() {
         let print_panic = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             print_panic(panic);
+            super::memory_limit::end_if_exhausted();
             // The panicking thread may hold the locks of `terminal`.
             ASKED.call_once(|| _ = writeln!(std::io::stderr(), "{}", request()));
         }));

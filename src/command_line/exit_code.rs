@@ -13,7 +13,7 @@ pub enum Exit {
     Done = 0,
     /// The command failed, for example because a connection was refused or the disk is full.
     CouldNot = 1,
-    /// The arguments or the workload are invalid; nothing was started.
+    /// The arguments or the workload are invalid, and nothing was started; or the work does not fit into memory.
     BadInput = 2,
     /// An expectation or a gate failed.
     ExpectationFailed = 3,

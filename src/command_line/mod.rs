@@ -14,6 +14,7 @@ mod fit;
 mod gate;
 mod health;
 mod init;
+mod memory_limit;
 mod merge;
 mod metrics;
 mod one_line;
@@ -39,6 +40,7 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 use cachebench_files::own_files;
 use cachebench_simulator::watchdog;
 use cachebench_support::input::BadInput;
+use cachebench_support::system::{self, socket_guard};
 pub use exit_code::Exit;
 use options::{guessed_options, help, password, short_help, wrong_arguments};
 use report::stale_files;
@@ -118,7 +120,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0    the command succeeded and all expectations were met
   1    the command failed, for example on a refused connection or a full disk
-  2    the arguments or the workload are invalid; nothing was started
+  2    the arguments or the workload are invalid, or memory does not suffice
   3    an `expect` line of the workload was not met, or a gate failed
   4    inconclusive: a check of `gate --strict`, or an `expect` line of `run`
        on a machine that was too busy
@@ -127,7 +129,20 @@ Exit codes:
 /// Runs the command line `args` (program name first) and returns the exit code.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
     let args: Vec<OsString> = args.into_iter().collect();
+    if args
+        .first()
+        .is_some_and(|name| name == socket_guard::helper::NAME)
+    {
+        return socket_guard::helper::run().map_or(Exit::CouldNot, |()| Exit::Done);
+    }
+    // Another program that calls this function with arguments of its own would not pass on those of the helper.
+    if std::env::args_os().eq(args.iter().cloned())
+        && let Some(program) = system::own_program().or_else(|| std::env::current_exe().ok())
+    {
+        socket_guard::PROGRAM.get_or_init(|| program);
+    }
     bug_report::ask_on_panic();
+    signals::survive_file_size_limit();
     password::remember(&args);
     own_files::command::begin(terminal::warning);
     watchdog::ON_STUCK.get_or_init(|| |why| end_process(Err(BadInput(why).into())));
@@ -168,6 +183,13 @@ fn parse(mut args: Vec<OsString>) -> Result<Arguments, clap::Error> {
 }
 
 fn dispatch(command: Command) -> anyhow::Result<Exit> {
+    // A server has `maxmemory`, and must not have other threads when it becomes a daemon.
+    if !matches!(
+        command,
+        Command::Serve(_) | Command::Cluster(_) | Command::Record(_)
+    ) {
+        memory_limit::end_when_reached();
+    }
     match command {
         Command::Run(arguments) => run::run(&arguments),
         Command::Bench(arguments) => one_line::bench::run(&arguments),
@@ -203,16 +225,36 @@ fn end_process(outcome: anyhow::Result<Exit>) -> ! {
 
 /// Prints what a subcommand has left behind and its error, if there is one, and returns the exit code.
 fn end(outcome: anyhow::Result<Exit>) -> Exit {
-    stale_files::tell(&own_files::command::end());
+    let changes = own_files::command::end();
+    stale_files::tell(&changes);
     terminal::warnings(cachebench_targets::take_unrestored());
     terminal::warnings(cachebench_targets::take_unstopped());
-    match outcome {
+    if socket_guard::has_closed_any() {
+        terminal::warning(
+            "when cachebench was suspended, it closed the connections on which a server kept sending, to protect that server's memory; \
+             for complete results, run the command again",
+        );
+    }
+    let exit = match outcome {
         Ok(exit) => exit,
         // A closed pipe, as with `| head`, is not an error.
-        Err(error) if exit_code::is_broken_pipe(&error) => Exit::Done,
+        Err(error) if terminal::has_reader_left() && exit_code::is_broken_pipe(&error) => {
+            Exit::Done
+        }
         Err(error) => {
             terminal::error(&error);
-            exit_code::of(&error)
+            return exit_code::of(&error);
         }
+    };
+    // A script would go on with an older file of that name.
+    match changes.unwritten.first() {
+        Some(file) if exit != Exit::CouldNot => {
+            terminal::error(&anyhow::anyhow!(
+                "{} could not be written; check the free space and the permissions there, or choose another --out",
+                file.display()
+            ));
+            Exit::CouldNot
+        }
+        _ => exit,
     }
 }

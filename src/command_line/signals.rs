@@ -13,6 +13,7 @@ use tokio::time::sleep;
 use super::exit_code::Exit;
 use super::terminal;
 use cachebench_runner::StopFlag;
+use cachebench_support::system::signal_handlers::{self, Calls};
 use cachebench_support::threads::runtime;
 use cachebench_targets as targets;
 
@@ -31,14 +32,19 @@ pub(super) fn on_signals() -> StopFlag {
     interrupt
 }
 
+/// Makes a write beyond `ulimit -f` return an error that can be reported, where SIGXFSZ would kill the process. Unlike an ignored signal,
+/// a handler is not passed on to other programs.
+pub(super) fn survive_file_size_limit() {
+    extern "C" fn do_nothing(_: libc::c_int) {}
+    // SAFETY: the handler does nothing.
+    let _ = unsafe { signal_handlers::install(libc::SIGXFSZ, do_nothing, Calls::Always) };
+}
+
 fn wait(interrupt: &StopFlag) {
     let Ok(runtime) = runtime() else {
         return;
     };
     runtime.block_on(async {
-        // With a handler for SIGXFSZ, a write beyond `ulimit -f` returns an error that can be reported. Without it, the
-        // signal would kill the process.
-        let _too_large = signal(SignalKind::from_raw(libc::SIGXFSZ));
         let Ok(mut requests) = StopRequests::new() else {
             return;
         };
@@ -103,7 +109,7 @@ impl StopRequests {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
             terminate: signal(SignalKind::terminate())?,
-            hangup: match is_ignored(libc::SIGHUP) {
+            hangup: match signal_handlers::is_ignored(libc::SIGHUP) {
                 true => None,
                 false => Some(signal(SignalKind::hangup())?),
             },
@@ -134,13 +140,4 @@ impl StopRequests {
         })
         .await;
     }
-}
-
-/// Whether the parent process had a signal ignored, as `nohup` does with SIGHUP so that a program outlives its terminal.
-pub(super) fn is_ignored(signal: libc::c_int) -> bool {
-    // SAFETY: `sigaction` is a plain structure of numbers, so it may consist of zero bytes.
-    let mut before: libc::sigaction = unsafe { std::mem::zeroed() };
-    // SAFETY: without a new action, sigaction() only writes the present one to `before`, and keeps no pointer to it.
-    let result = unsafe { libc::sigaction(signal, std::ptr::null(), &raw mut before) };
-    result == 0 && before.sa_sigaction == libc::SIG_IGN
 }

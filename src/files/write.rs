@@ -181,6 +181,10 @@ pub fn write_atomically(
     written.map(|()| path.to_owned()).map_err(|source| {
         // If removing the temporary file fails too, only the first error is reported.
         let _ = fs::remove_file(&temporary);
+        // Any other error is that of `content`, which may have found nothing to write.
+        if source.raw_os_error().is_some() {
+            own_files::command::note_unwritten(path);
+        }
         WriteError {
             path: path.to_owned(),
             source,

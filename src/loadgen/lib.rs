@@ -100,6 +100,7 @@ pub use replay::TraceReplay;
 pub use server_address::Access;
 pub use share::{Share, SubscriberShare};
 pub use stop_flag::StopFlag;
+pub use transport::guard_socket;
 pub use verify_writes::{Held, read_cells};
 pub use verify_writes::{StoredValue, read_back};
 pub use virtual_clock::VirtualTime;

@@ -1,7 +1,7 @@
 //! The transport of a connection: TCP, a Unix socket, TLS, a cluster, or an emulated client library.
 
 use std::io;
-use std::os::fd::AsRawFd as _;
+use std::os::fd::{AsFd as _, AsRawFd as _, BorrowedFd};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
@@ -15,7 +15,8 @@ use super::name_lookup;
 use super::resp::scan::{Scanner, Step};
 use super::server_address::{Access, Peer};
 use super::socket_counters;
-use super::tls::Encrypted;
+use super::tls::{self, Encrypted};
+use cachebench_support::system::socket_guard::SocketGuard;
 
 /// More than any reply to INFO or CLUSTER SLOTS has.
 const REPLY_BYTES_MAX: usize = 16 << 20;
@@ -93,11 +94,27 @@ impl Stream {
         }
     }
 
+    /// Returns `None` for the connections to several servers.
+    pub(crate) fn socket(&self) -> Option<BorrowedFd<'_>> {
+        match self {
+            Self::Tcp(stream) => Some(stream.as_fd()),
+            Self::Unix(stream) => Some(stream.as_fd()),
+            Self::Tls(stream) => Some(tls::socket(stream).as_fd()),
+            Self::Cluster(_) => None,
+            Self::Library(caller) => caller.socket(),
+        }
+    }
+
     /// Whether the bytes go directly to a socket, and not to other streams.
     #[inline]
     fn is_socket(&self) -> bool {
         matches!(self, Self::Tcp(_) | Self::Unix(_) | Self::Tls(_))
     }
+}
+
+/// Has `stream` closed if this process is suspended, because its server would keep what it cannot send.
+pub fn guard_socket(stream: &Stream) -> io::Result<SocketGuard> {
+    SocketGuard::new(stream.socket().ok_or(io::ErrorKind::Unsupported)?)
 }
 
 /// Encrypts as many bytes as the TLS buffer accepts, and sends what the socket accepts. Returns the number of encrypted

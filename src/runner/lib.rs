@@ -18,6 +18,7 @@ mod last_second;
 mod live_checks;
 pub mod long_work;
 mod maxmemory;
+pub mod memory_caps;
 pub mod needs;
 mod node_figures;
 mod observer;
@@ -392,7 +393,7 @@ impl<'a> Run<'a> {
     fn prepare(&mut self) -> Result<Reservation, RunEnd> {
         let mut classes = stranded_pages::WrittenClasses::default();
         self.with_each_plan(|run| {
-            needs::check_caps(run.plan, threads(run.plan))
+            memory_caps::check_run(run.plan, threads(run.plan))
                 .map_err(|why| RunEnd::Failed(RunError::NotAllowed(why)))?;
             free_memory::check_variant(
                 run.plan,

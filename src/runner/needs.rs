@@ -9,18 +9,13 @@ use serde::Serialize;
 use super::{key_memory, threads};
 use cachebench_loadgen::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
 use cachebench_model::limits::{FOLLOWED_KEYS, SURVIVAL_BYTES_PER_KEY};
-use cachebench_model::plan::{
-    Capacity, GeneratedValues, KeyDistribution, Load, Operation, Plan, Rate, SizeDistribution,
-    SurvivalCsv, Ttl, Values, Variant,
-};
-use cachebench_model::stats::format;
-use cachebench_support::system;
+use cachebench_model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
 use cachebench_traces::traces;
 use cachebench_traffic::KeyNames;
 use cachebench_workload as workload;
 
 /// The program with its buffers and histograms.
-const PROCESS_BYTES: f64 = (45 << 20) as f64;
+pub(super) const PROCESS_BYTES: f64 = (45 << 20) as f64;
 /// The plots and the page of a run with few measurements.
 const REPORT_BYTES: f64 = 200e3;
 /// The histograms of a phase, and each interval of its timeline, in all files together.
@@ -88,155 +83,10 @@ impl Needs {
     }
 }
 
-/// Returns an error if the data that `plan` keeps about each key exceed a cap on the memory of this process. The run would be aborted or
-/// killed, and could not clean up. The memory of the machine is no cap, because it may swap. `threads` are those that send the load, so a
-/// simulation has none.
-pub fn check_caps(plan: &Plan, threads: u64) -> Result<(), String> {
-    check_within(
-        plan,
-        threads,
-        system::address_space_bytes(),
-        system::container_memory_bytes(),
-    )
-}
-
-/// What is done with a plan. Each number is the fewest copies of a large value that this work was measured to hold at once. A simulation
-/// executes samples of the commands to learn the memory of their keys.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Work {
-    Run = 2,
-    Simulation = 8,
-    SteadyState = 16,
-}
-
-/// Like [`check_caps`], for the memory that the values of `plan` need at least. It does not allocate any of them.
-pub fn check_values(plan: &Plan, work: Work) -> Result<(), String> {
-    let caps = [
-        (system::address_space_bytes(), "`ulimit`"),
-        (system::container_memory_bytes(), "the container or cgroup"),
-    ];
-    for (cap, source) in caps
-        .into_iter()
-        .filter_map(|(cap, source)| Some((cap? as f64, source)))
-    {
-        let needed = plan
-            .own_plans()
-            .iter()
-            .map(|own| least_value_bytes(own, work))
-            .fold(0.0, f64::max);
-        if needed > cap {
-            let [needed, cap] = [needed, cap].map(format::bytes);
-            return Err(format!(
-                "the values need at least {needed} of memory, but {source} allows only {cap}; raise that limit, or use fewer or smaller values"
-            ));
-        }
-    }
-    Ok(())
-}
-
-/// The values of a request or their copies, and the values that the embedded server is certain to hold.
-fn least_value_bytes(plan: &Plan, work: Work) -> f64 {
-    let writing = || {
-        plan.loads()
-            .filter(|load| load.recorded.is_none() && load.fan_out.is_none() && load.writes())
-    };
-    let of_spaces = plan.keys.spaces.iter().map(|space| &space.values);
-    let sizes = of_spaces
-        .chain(plan.keys.spaces.is_empty().then_some(&plan.values))
-        .map(|values| match values {
-            Values::Sized(GeneratedValues {
-                sizes: SizeDistribution::Fixed(bytes),
-                ..
-            }) => *bytes as f64,
-            Values::Sized(GeneratedValues {
-                sizes: SizeDistribution::Uniform { min, max },
-                ..
-            }) => min.midpoint(*max) as f64,
-            _ => 0.0,
-        });
-    let Some(value) = sizes
-        .reduce(f64::min)
-        .filter(|_| writing().next().is_some())
-    else {
-        return 0.0;
-    };
-    // A run has the length of an automatic warm-up simulated.
-    let has_auto = plan.phases.iter().any(|phase| phase.lasts_until_steady);
-    let work = if work == Work::Run && has_auto {
-        Work::Simulation
-    } else {
-        work
-    };
-    let is_certain = |load: &&Load| {
-        matches!(
-            load.order,
-            KeyDistribution::Sequential | KeyDistribution::Uniform
-        ) && load.until.elapsed().is_none()
-            && load.ttl == Ttl::None
-            && load
-                .operations
-                .iter()
-                .all(|one| one.words == Operation::set(false).words)
-    };
-    let keys = writing()
-        .filter(is_certain)
-        .map(different_keys)
-        .fold(0.0, f64::max);
-    let held = |variant: &Variant| match workload::eviction::written_limit(plan, variant) {
-        Capacity::AsConfigured => value * keys,
-        Capacity::Bytes(limit) => (value * keys).min(limit as f64),
-        // The calibration fills the server even if the phases do not.
-        Capacity::Keys(fitting) => value * fitting.min(plan.keys.count) as f64,
-    };
-    let is_in_process = work == Work::Run && plan.target.is_embedded();
-    let held = plan.variants.iter().filter(|_| is_in_process).map(held);
-    let in_request = writing()
-        .flat_map(|load| &load.operations)
-        .map(Operation::values);
-    let copies = in_request.fold(u32::from(work as u8), u32::max);
-    value * f64::from(copies) + held.fold(0.0, f64::max)
-}
-
-fn check_within(
-    plan: &Plan,
-    threads: u64,
-    address_space: Option<u64>,
-    container: Option<u64>,
-) -> Result<(), String> {
-    let keys = Keys::of(plan);
-    let (survival, feature) = match plan.asks_for_survival() {
-        true => (
-            survival_bytes(plan, keys, threads),
-            "`survival` and the expectations that use it",
-        ),
-        false => (0.0, "`read_back`"),
-    };
-    // A container counts only the pages that are used, and `read_back` uses only those of written keys.
-    let caps = [
-        (
-            address_space,
-            survival + read_back_bytes(plan, keys, threads),
-            "`ulimit`",
-        ),
-        (container, survival, "the container or cgroup"),
-    ];
-    for (cap, needed, source) in caps {
-        if let Some(cap) = cap.filter(|cap| needed > *cap as f64) {
-            return Err(format!(
-                "tracking {} keys needs about {} of memory, but {source} allows only {}; raise that limit, use fewer keys, or remove {feature}",
-                format::count(plan.keys.count),
-                format::bytes(needed),
-                format::bytes(cap as f64)
-            ));
-        }
-    }
-    Ok(())
-}
-
 /// Numbers of different keys in a repetition.
 #[derive(Clone, Copy)]
-struct Keys {
-    all: f64,
+pub(super) struct Keys {
+    pub(super) all: f64,
     requested: f64,
     written: f64,
     /// The keys that would be written if no write met the key of another.
@@ -244,11 +94,11 @@ struct Keys {
 }
 
 impl Keys {
-    fn followed(self) -> f64 {
+    pub(super) fn followed(self) -> f64 {
         self.all.min(FOLLOWED_KEYS as f64)
     }
 
-    fn of(plan: &Plan) -> Self {
+    pub(super) fn of(plan: &Plan) -> Self {
         let all = plan.keys.count as f64;
         let loads = || plan.loads().filter(|load| load.fan_out.is_none());
         let writing = || loads().filter(|load| load.writes());
@@ -262,7 +112,7 @@ impl Keys {
 }
 
 /// Returns how many keys a phase requests. Random draws count as uniform ones, which reach the most keys.
-fn different_keys(load: &Load) -> f64 {
+pub(super) fn different_keys(load: &Load) -> f64 {
     let range = load.keys.end.saturating_sub(load.keys.start).max(1) as f64;
     let draws = draws(load);
     match load.order {
@@ -271,7 +121,7 @@ fn different_keys(load: &Load) -> f64 {
     }
 }
 
-fn draws(load: &Load) -> f64 {
+pub(super) fn draws(load: &Load) -> f64 {
     let keys = load.operations.iter().map(|one| one.keys()).max();
     requests(load) * f64::from(keys.unwrap_or(0).max(1))
 }
@@ -340,7 +190,7 @@ fn survival_bytes(plan: &Plan, keys: Keys, threads: u64) -> f64 {
     keys.all * (SURVIVAL_BYTES_PER_KEY + 16 * further) as f64 + keys.followed() * 56.0
 }
 
-fn read_back_bytes(plan: &Plan, keys: Keys, threads: u64) -> f64 {
+pub(super) fn read_back_bytes(plan: &Plan, keys: Keys, threads: u64) -> f64 {
     match plan.read_back {
         true => keys.all * 8.0 * threads as f64 + keys.written * 16.0,
         false => 0.0,
@@ -418,35 +268,6 @@ mod tests {
         );
         let needs = Needs::of(&workload::parse(&yaml).unwrap());
         needs.server_bytes.map(|bytes| bytes >> 20)
-    }
-
-    #[test]
-    fn only_the_data_about_each_key_are_held_against_a_cap() {
-        let fits = |count: &str, setting: &str| {
-            let yaml = format!(
-                "keys: {{ count: {count} }}\nphases: [ save: {{ keys: 0..10 }} ]\n{setting}"
-            );
-            let (plan, cap) = (workload::parse(&yaml).unwrap(), Some(512 << 20));
-            [(cap, None), (None, cap), (None, None)]
-                .map(|(ulimit, container)| check_within(&plan, 1, ulimit, container).is_ok())
-        };
-        assert_eq!(fits("100M", "survival: {}"), [false, false, true]);
-        assert_eq!(fits("1M", "survival: {}"), [true; 3]);
-        assert_eq!(fits("100M", ""), [true; 3]);
-    }
-
-    #[test]
-    fn only_values_that_are_certain_to_be_held_count_against_a_cap() {
-        let least_mib = |rest: &str, work| {
-            let plan = workload::parse(&format!("keys: 100\nvalues: 1mb\n{rest}")).unwrap();
-            least_value_bytes(&plan, work) as u64 >> 20
-        };
-        assert_eq!(least_mib("phases: [save]", Work::Run), 102);
-        assert_eq!(least_mib("phases: [save]", Work::Simulation), 8);
-        assert_eq!(least_mib("phases: [save]\ncapacity: 9mb", Work::Run), 11);
-        assert_eq!(least_mib("phases: [save]\ncapacity: 30", Work::Run), 32);
-        assert_eq!(least_mib("phases: [save: { ttl: 1ms }]", Work::Run), 2);
-        assert_eq!(least_mib("phases: [read]", Work::SteadyState), 0);
     }
 
     #[test]

@@ -68,7 +68,7 @@ pub use accesses::Classify;
 pub use accesses::{for_each_chunk, for_each_use};
 pub use command_uses::{LogFindings, for_each_command_use};
 pub use error::SimulateError;
-pub use setting::{CacheSetting, CacheSize, Policy};
+pub use setting::{CacheSetting, CacheSize, Policy, least_key_bytes};
 pub use timing::closed_loop_rate;
 pub use unmodelled::buffered_replies;
 

@@ -3,9 +3,10 @@
 use std::fmt;
 
 use eviction::table::TunedPolicy;
-use eviction::{PolicyName, PolicyParameters};
+use eviction::{KeyScope, PolicyName, PolicyParameters};
 
 use super::script::Script;
+use cachebench_model::PolicyKind;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_workload::simulated_policy::{self, BELADY};
 
@@ -18,6 +19,15 @@ pub struct CacheSetting {
     pub size: CacheSize,
     /// The parameters of Redis's eviction policies, such as `maxmemory-samples`.
     pub parameters: PolicyParameters,
+}
+
+/// Returns the least memory that the simulation of this cache takes for each key, whether it is cached or not.
+pub fn least_key_bytes(setting: &CacheSetting) -> u64 {
+    // Each policy has a number for a key. One of Redis links it in a hash table too, and a size in bytes needs the key's size.
+    let scope = PolicyKind::of(setting.policy.name()).scope;
+    let is_in_table = setting.policy.is_of_redis() && scope == Some(KeyScope::AllKeys);
+    let has_size = matches!(setting.size, CacheSize::Bytes { .. });
+    4 * (1 + u64::from(is_in_table) + u64::from(has_size))
 }
 
 /// How a simulated cache chooses the keys to evict.

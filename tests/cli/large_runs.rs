@@ -129,3 +129,35 @@ fn survival_of_more_keys_than_a_memory_cap_allows_is_refused() {
             .must_be(2, &["`ulimit` allows only 2.5", "remove `survival`"]);
     }
 }
+
+/// Runs `line` in `place` under `ulimit -v`.
+fn within_mib(mib: u64, place: &Place, line: &str) -> Ending {
+    let mut limited = Command::new("sh");
+    limited.current_dir(place.folder());
+    let script = format!(r#"ulimit -v {} && exec "$@""#, mib << 10);
+    limited.args(["-c", &script, "sh"]);
+    Ending::of(&mut through(limited, &place.command(line)))
+}
+
+#[test]
+#[cfg_attr(target_os = "macos", ignore = "macOS refuses `ulimit -v`")]
+fn a_flood_is_refused_only_if_it_does_not_fit() {
+    let place = Place::with(
+        "{ keys: { hot: { count: 100 }, batch: { count: 40M } }, values: 100b, capacity: 10gb, policy: allkeys-lru, \
+         phases: [ save: { keys: hot }, flood: { keys: batch } ] }",
+    );
+    for line in ["simulate workload.yaml --sample 100%", "run workload.yaml"] {
+        within_mib(400, &place, line).must_be(2, &["needs at least", "allows only 400 MiB"]);
+        let smaller = format!("{line} --set keys.batch.count=20k");
+        within_mib(400, &place, &smaller).must_be(0, &[]);
+    }
+}
+
+#[test]
+#[cfg_attr(target_os = "macos", ignore = "macOS refuses `ulimit -v`")]
+fn a_failed_allocation_ends_with_its_cause() {
+    // Keys with a TTL are not certain to be held, so this run starts.
+    let place = Place::with("{ keys: 1000, values: 1mb, phases: [ save: { ttl: 1h } ] }");
+    within_mib(400, &place, "run workload.yaml")
+        .must_be(2, &["more memory than the 400 MiB that `ulimit` allows"]);
+}

@@ -72,6 +72,7 @@ mod spawning;
 mod stalls;
 mod steady_state;
 mod studies;
+mod suspension;
 mod tool;
 mod topology;
 mod trace_as_workload;

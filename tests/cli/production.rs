@@ -187,12 +187,15 @@ fn a_server_with_large_writes_gets_no_log() {
         return;
     };
     let (place, mut connection) = (Place::with(""), server.connect());
-    wait_until("INFO to show the write", || {
-        let () = connection
-            .set("catalogue", vec![0_u8; CATALOGUE_BYTES])
-            .unwrap();
-        server.info("client_recent_max_input_buffer") >= CATALOGUE_BYTES as u64
-    });
+    let mut show_write = || {
+        wait_until("INFO to show the write", || {
+            let () = connection
+                .set("catalogue", vec![0_u8; CATALOGUE_BYTES])
+                .unwrap();
+            server.info("client_recent_max_input_buffer") >= CATALOGUE_BYTES as u64
+        });
+    };
+    show_write();
     let line = format!(
         "capture {} --for 2s --with-log --out keys.json",
         server.url()
@@ -200,6 +203,11 @@ fn a_server_with_large_writes_gets_no_log() {
     place
         .must_end(0, &line)
         .must_be(0, &["has no log", "a single write"]);
+    show_write();
+    let line = format!("capture {} --for 2s --monitor", server.url());
+    place
+        .must_end(1, &line)
+        .must_be(1, &["there is no log", "a single write"]);
     assert!(!server.all_calls().contains_key("monitor"));
 }
 
@@ -386,7 +394,7 @@ fn a_log_that_fills_the_disk_is_kept_with_its_sample() {
             .unwrap();
         thread::sleep(Duration::from_millis(10));
     });
-    ending.must_be(0, &["could not be written any further"]);
+    ending.must_be(1, &["could not be written any further"]);
     assert!(place.text("keys.monitor").ends_with("\"\n"));
     assert!(place.json("keys.json")["sampled"][0].is_object());
 }

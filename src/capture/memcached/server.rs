@@ -2,13 +2,16 @@
 
 use std::io::{self, BufReader, BufWriter, ErrorKind, Write};
 use std::net::{TcpStream, ToSocketAddrs};
+use std::os::fd::AsFd as _;
 use std::time::{Duration, Instant};
 
 use cachebench_loadgen::StopFlag;
 use cachebench_sizing::advice::LOG_BYTES_MAX;
+use cachebench_support::system::socket_guard::SocketGuard;
 use cachebench_traces::trace::memcached_watch::{field, next_line, skipped};
 
 use super::texts::{KEYS_MAX, Texts, is_busy};
+use crate::monitor::SUSPENDED;
 
 /// The longest time for a reply, including the metadump.
 pub const REPLY_TIME_MAX: Duration = Duration::from_secs(10);
@@ -107,7 +110,9 @@ impl Server<'_> {
 
     /// Reads at full speed, because the crawler can hold a lock while it waits for its reader.
     pub fn dump(&self, texts: &mut Texts) -> io::Result<()> {
-        texts.is_shuffled = self.connect()?.ask_or(
+        let mut connection = self.connect()?;
+        let _guard = SocketGuard::new(connection.socket.get_ref().as_fd())?;
+        texts.is_shuffled = connection.ask_or(
             "lru_crawler metadump hash",
             "lru_crawler metadump all",
             texts,
@@ -123,6 +128,7 @@ impl Server<'_> {
         file: &mut dyn Write,
     ) -> io::Result<Vec<String>> {
         let mut connection = self.connect()?;
+        let guard = SocketGuard::new(connection.socket.get_ref().as_fd())?;
         let mut file = BufWriter::new(file);
         let mut counters = Texts::default();
         let mut written = Written::default();
@@ -145,10 +151,13 @@ impl Server<'_> {
                 Err(error) => cause = Some(error.to_string()),
             }
         }
+        if guard.was_suspended() {
+            cause = Some(SUSPENDED.to_owned());
+        }
         if written.bytes == 0 {
             return Err(io::Error::other("no client has sent a request"));
         }
-        drop(connection);
+        drop((guard, connection));
         let asked = self
             .connect()
             .and_then(|mut connection| connection.ask("stats", &mut counters));

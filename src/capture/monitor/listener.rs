@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, Sender};
 use std::time::{Duration, Instant};
 
 use rustix::thread::{Timespec, nanosleep};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
@@ -14,7 +14,8 @@ use super::lines::Lines;
 use super::watch::Watch;
 use crate::CaptureError;
 use crate::topology::{Server, without_advice};
-use cachebench_loadgen::{StopFlag, open_connection};
+use cachebench_loadgen::{StopFlag, guard_socket, open_connection};
+use cachebench_support::system::socket_guard::SocketGuard;
 use cachebench_targets::TargetError;
 
 /// Maximum number of received bytes that wait for the disk.
@@ -31,6 +32,9 @@ const PAUSE: Timespec = Timespec {
 };
 /// A batch that is worth waking a thread for. The default buffer of a socket holds twice as much.
 const BATCH_BYTES: usize = 64 << 10;
+
+/// Why a log ends at Ctrl-Z or SIGSTOP.
+pub(crate) const SUSPENDED: &str = "cachebench was suspended, and could not read it";
 
 /// Why a log has ended early.
 pub(super) struct EarlyEnd {
@@ -91,15 +95,35 @@ impl Listener<'_> {
             command: "MONITOR".to_owned(),
             source,
         };
-        let ended = |why: &str| Ok(Some(EarlyEnd::harmless(why.to_owned())));
         let mut stream = open_connection(&self.server.access)
             .await
             .map_err(TargetError::from)?;
+        let guard = guard_socket(&stream).map_err(|source| TargetError::System {
+            doing: "preparing MONITOR",
+            source,
+        })?;
         stream
             .write_all(b"*1\r\n$7\r\nMONITOR\r\n")
             .await
             .map_err(lost)?;
         stream.flush().await.map_err(lost)?;
+        let end = self.read_lines(&mut stream, &guard, length, stop).await?;
+        // After a suspension, the server only seems to have been slow, or to have closed the connection.
+        if guard.was_suspended() {
+            self.watch.note_suspension();
+            return Ok(Some(EarlyEnd::harmless(SUSPENDED.to_owned())));
+        }
+        Ok(end)
+    }
+
+    async fn read_lines(
+        &mut self,
+        stream: &mut (impl AsyncRead + Unpin),
+        guard: &SocketGuard,
+        length: Duration,
+        stop: &StopFlag,
+    ) -> Result<Option<EarlyEnd>, CaptureError> {
+        let ended = |why: &str| Ok(Some(EarlyEnd::harmless(why.to_owned())));
         let (mut received, began) = (Vec::with_capacity(1 << 20), Instant::now());
         let (mut answered, mut bytes_since_wait) = (began, 0);
         while began.elapsed() < length && !stop.is_stopped() {
@@ -115,6 +139,9 @@ impl Listener<'_> {
                     let _ = nanosleep(&PAUSE);
                 }
                 read = timeout(TICK, stream.read_buf(&mut received)).await.ok();
+            }
+            if guard.was_suspended() {
+                break;
             }
             match read {
                 Some(Ok(0)) => return ended("the server closed the connection of MONITOR"),

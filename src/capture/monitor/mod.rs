@@ -28,6 +28,7 @@ use cachebench_sizing::sample::capture::LogCost;
 use cachebench_targets::InfoExt as _;
 use cachebench_targets::{TargetError, external};
 pub use harm::USUAL_SHARE_MIN;
+pub(crate) use listener::SUSPENDED;
 use listener::{EarlyEnd, Listener};
 pub use prepared::Prepared;
 
@@ -67,7 +68,7 @@ fn single_server(endpoint: &Endpoint) -> Result<([Server; 1], Vec<String>), Capt
 ///
 /// # Errors
 ///
-/// When the server cannot be reached or does not allow MONITOR, when no client sends a command, and when the file cannot be written.
+/// When the server cannot be reached or does not allow MONITOR, when it has no room to log its writes, when no client sends a command, and when the file cannot be written.
 pub fn record(
     endpoint: &Endpoint,
     length: Duration,
@@ -77,6 +78,10 @@ pub fn record(
 ) -> Result<(Recorded, LogCost), CaptureError> {
     let (server, remarks) = single_server(endpoint)?;
     let (mut logs, _) = Prepared::all(&server, length, interrupt)?;
+    if let Some(write) = logs.iter().find_map(Prepared::large_write) {
+        let why = format!("there is no log, because {write} {OTHER_WAYS}");
+        return Err(TargetError::NotAllowed(why).into());
+    }
     announce(&Prepared::risks(&logs));
     let log = logs.pop().ok_or(CaptureError::Nothing)?;
     let (mut recorded, cost) = log.record(length, &interrupt.for_one_run(), file)?;

@@ -154,13 +154,11 @@ impl<'a> Prepared<'a> {
             }
         }
         let is_full = |log: &Self| matches!(log.watch.allowance, BufferAllowance::Displacing(_));
-        let found = logs.iter().find_map(Self::large_write).or_else(|| {
-            logs.iter().zip(infos()).find_map(|(log, info)| {
-                log.too_large(
-                    "holds a large value of at least",
-                    large_values::stored_bytes(info),
-                )
-            })
+        let found = logs.iter().zip(infos()).find_map(|(log, info)| {
+            log.too_large(
+                "holds a large value of at least",
+                large_values::stored_bytes(info),
+            )
         });
         sentences.extend(found.or_else(|| {
             logs.iter().any(is_full).then(|| {

@@ -21,6 +21,7 @@ pub(super) struct Watch {
     backlog_bytes_max: u64,
     comparison: Comparison,
     harm: Option<Harm>,
+    was_suspended: bool,
 }
 
 impl Watch {
@@ -43,6 +44,7 @@ impl Watch {
             backlog_bytes_max: 0,
             comparison: Comparison::new(usual, lost_keys_max),
             harm: None,
+            was_suspended: false,
             first,
         }
     }
@@ -62,6 +64,12 @@ impl Watch {
         if self.backlog.bytes() == 0 || allowance.bytes() < self.allowance.bytes() {
             self.allowance = allowance;
         }
+    }
+
+    /// The log has ended when the process was suspended, so what is seen after that is not its cost.
+    pub(super) fn note_suspension(&mut self) {
+        self.was_suspended = true;
+        self.harm = None;
     }
 
     /// Returns why the log must end now, with advice. The next reading has been awaited for
@@ -94,7 +102,9 @@ impl Watch {
         let Comparison {
             usual, mut logged, ..
         } = self.comparison;
-        if let Some(last) = last {
+        if let Some(last) = last
+            && !self.was_suspended
+        {
             logged.add(last.seen);
         }
         let seconds = logged.seconds();

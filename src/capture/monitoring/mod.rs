@@ -6,8 +6,8 @@ pub(crate) mod outputs;
 mod prometheus;
 #[cfg(test)]
 mod tests;
-mod title;
 mod times;
+mod title;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
@@ -16,9 +16,9 @@ use super::saved::Saved;
 use cachebench_model::stats::format;
 use cachebench_sizing::monitoring::History;
 use cachebench_sizing::monitoring::series::{AllSeries, Kind, Metric, Name, Point};
-use title::{Function, Nodes, Title};
 use times::ExportTimes;
 pub use times::OutputTimes;
+use title::{Function, Nodes, Title};
 
 /// The most points of all series together, which take 16 bytes each. Series of more than six hours keep one point per minute.
 const POINTS_MAX: usize = 100_000_000;

@@ -1,7 +1,7 @@
 //! Saves what was captured. The busiest hour cannot be captured again that day, so a file that fails is saved elsewhere.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, BufWriter, ErrorKind, Read as _, Seek as _};
+use std::io::{self, BufWriter, ErrorKind, Read as _, Seek as _, Write};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
@@ -9,6 +9,7 @@ use crate::command_line::run::runs::fallback_folder;
 use crate::command_line::terminal;
 use cachebench_capture::CaptureError;
 use cachebench_capture::monitor::Recorded;
+use cachebench_files::own_files::command::note_unwritten;
 use cachebench_files::write::{Saved, WriteError, standard_stream, write_file};
 use cachebench_planning::stale_logs::is_named_after;
 use cachebench_sizing::sample::capture::{Capture, CapturedLog, LogCost};
@@ -112,11 +113,16 @@ fn warn_of_other_logs(sample: &Path, capture: &Capture) {
 /// Lets `record` write a log. An existing file is replaced only if that succeeds.
 pub(super) fn save_log(
     path: &Path,
-    record: impl FnOnce(&mut File) -> Result<(Recorded, LogCost), CaptureError>,
+    record: impl FnOnce(&mut dyn Write) -> Result<(Recorded, LogCost), CaptureError>,
 ) -> anyhow::Result<(Saved, Recorded, LogCost)> {
     let mut outcome = None;
+    let mut has_failed = false;
     let written = write_private(path, |file| {
-        let (_, result) = outcome.insert((file.try_clone()?, record(file)));
+        let mut log = LogFile {
+            file,
+            has_failed: &mut has_failed,
+        };
+        let (_, result) = outcome.insert((file.try_clone()?, record(&mut log)));
         let (recorded, _) = result.as_ref().map_err(|_| ErrorKind::Other)?;
         // Redirected output may have other text before the log.
         match file.metadata()?.is_file() && standard_stream(path).is_none() {
@@ -124,6 +130,9 @@ pub(super) fn save_log(
             false => Ok(()),
         }
     });
+    if has_failed {
+        note_unwritten(path);
+    }
     let Some((mut kept, result)) = outcome else {
         written?;
         return Err(CaptureError::Nothing.into());
@@ -134,6 +143,24 @@ pub(super) fn save_log(
         io::copy(&mut kept.take(recorded.bytes), file).map(drop)
     })?;
     Ok((saved, recorded, cost))
+}
+
+/// Remembers a failed write, after which the log so far is saved as usual.
+struct LogFile<'a> {
+    file: &'a File,
+    has_failed: &'a mut bool,
+}
+
+impl Write for LogFile<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.file.write_all(bytes);
+        *self.has_failed |= written.is_err();
+        written.map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
 }
 
 fn or_elsewhere(
@@ -183,8 +210,6 @@ pub(super) fn write_private(
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-
     use super::*;
 
     #[test]

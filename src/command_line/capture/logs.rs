@@ -31,7 +31,7 @@ pub(super) fn beside(
     if let Some(write) = logs.iter().find_map(Prepared::large_write) {
         let mut capture = sample()?;
         capture.sample.remarks.push(format!(
-            "The capture has no log, because {write} {OTHER_WAYS}. `--monitor` logs in spite of that risk."
+            "The capture has no log, because {write} {OTHER_WAYS}."
         ));
         return Ok((capture, Vec::new()));
     }
@@ -44,7 +44,7 @@ pub(super) fn beside(
         let recorders = Vec::from_iter(logs.into_iter().enumerate().map(|(index, log)| {
             let path = log_path(path, index, topology.masters());
             let master = log.master().unwrap_or(index);
-            let record = move |file: &mut std::fs::File| {
+            let record = move |file: &mut dyn std::io::Write| {
                 let recorded = log.record(length, stop, file);
                 // An old sample that stays needs its old logs.
                 if *keeps_old.wait() {

@@ -12,6 +12,8 @@ use crate::command_line::source::test_files::{Chosen, TestFile};
 use crate::command_line::source::workload_source::has_ending;
 use crate::command_line::{exit_code::Exit, signals};
 use cachebench_files::write::RECORDING_FILE;
+use cachebench_model::recording::records::Outcome;
+use cachebench_report::gate::Explained;
 use cachebench_report::gate::many::{Ending, TestResult, TestResults};
 use cachebench_support::input::BadInput;
 
@@ -206,7 +208,11 @@ fn judge_new_file(arguments: &mut Arguments, file: &TestFile) -> anyhow::Result<
 
 fn result_of(arguments: &Arguments, file: &TestFile) -> anyhow::Result<TestResult> {
     let mut verdict = None;
-    judge(arguments, &mut verdict)?;
+    let exit = judge(arguments, &mut verdict)?;
+    let is_complete = |verdict: &Explained| verdict.figures.outcome == Outcome::Complete;
+    if exit == Exit::CouldNot && verdict.as_ref().is_some_and(is_complete) {
+        anyhow::bail!(super::NOT_WRITTEN);
+    }
     let interrupted = || TestResult::new(&file.name, Ending::NotRun, "Interrupted.");
     Ok(verdict
         .as_ref()

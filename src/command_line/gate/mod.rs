@@ -51,6 +51,9 @@ use cachebench_verdicts::gate::{exact, figures};
 use cachebench_workload::tolerance::Allowance;
 use cachebench_workload::{objectives, unused};
 
+/// The error of a gate whose results are only in a temporary folder.
+const NOT_WRITTEN: &str = "the results could not be written to their folder";
+
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("print_workload", |option| option.conflicts_with("more")))]
 pub(super) struct Arguments {
@@ -199,9 +202,7 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
     let error = match (&ending, is_complete) {
         (Err(error), _) => Some(terminal::with_causes(error)),
         (Ok(_), None) => Some(RunError::Interrupted.to_string()),
-        (Ok(Exit::CouldNot), Some(true)) => {
-            Some("the results could not be written to their folder".to_owned())
-        }
+        (Ok(Exit::CouldNot), Some(true)) => Some(NOT_WRITTEN.to_owned()),
         _ => None,
     };
     let (output, error) = (&arguments.output, error.as_deref());

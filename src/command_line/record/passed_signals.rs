@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use rustix::process::Signal;
 
-use crate::command_line::signals::is_ignored;
+use cachebench_support::system::signal_handlers::is_ignored;
 
 const STOP_SIGNALS: [Signal; 4] = [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT];
 
@@ -30,8 +30,7 @@ extern "C" fn note(signal: libc::c_int, info: *mut libc::siginfo_t, _: *mut libc
 /// Installs the handlers. A signal that is ignored stays so, also for the command. Without a command, SIGINT is caught in any case,
 /// because a script that starts the proxy with `&` has it ignored.
 pub(crate) fn catch(has_command: bool) -> io::Result<()> {
-    // With a handler for SIGXFSZ, a write beyond `ulimit -f` is an error and does not kill the process.
-    for signal in STOP_SIGNALS.into_iter().chain([Signal::XFSZ]) {
+    for signal in STOP_SIGNALS {
         if is_ignored(signal.as_raw()) && (has_command || signal != Signal::INT) {
             continue;
         }

@@ -93,7 +93,6 @@ fn ask(connection: &mut Connection, command: &Cmd) -> anyhow::Result<Value> {
     reply.map_err(|error| lost(&error))
 }
 
-/// The cause is added as text: as an error of its own, a closed connection would look like a closed pipe of the output.
 fn lost(error: &redis::RedisError) -> anyhow::Error {
     anyhow::anyhow!("the connection to the server ended: {error}")
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::exit_code::Exit;
+use super::exit_code::{self, Exit, unless_reader_left};
 use super::options::png_args::PngArgs;
 use super::options::server_name::{modelled, refuse_memcached, server_named};
 use super::options::shared::{Out, PrintWorkload};
@@ -44,7 +44,7 @@ use cachebench_report::metric_values::{self, MetricsByVariant};
 use cachebench_report::outlook::Prediction;
 use cachebench_report::simulation::{RangedCache, Simulation};
 use cachebench_runner::long_work;
-use cachebench_runner::needs::{self, Work};
+use cachebench_runner::memory_caps::{self, Work};
 use cachebench_simulator::choices::{self, Size};
 use cachebench_simulator::{
     self as simulate, CacheSetting, CacheSize, Policy, scaled_plan, variants,
@@ -306,7 +306,7 @@ fn of_plan(
             counts_living_keys,
         };
         if method.is_steady {
-            needs::check_values(&plan, Work::SteadyState).map_err(BadInput)?;
+            memory_caps::check_values(&plan, Work::SteadyState).map_err(BadInput)?;
         }
         let (settings, findings) = if is_as_written {
             (
@@ -365,9 +365,8 @@ fn record(
             let share = share.unwrap_or_else(|| scaled_plan::usual_share(plan, settings, 1));
             long_work::of_simulation(plan, scaled_plan::seconds(plan, settings), share)
                 .inspect(|warning| terminal::warning(warning));
-            if share >= 1.0 {
-                needs::check_caps(plan, 0).map_err(BadInput)?;
-            }
+            let key_bytes = Vec::from_iter(settings.iter().map(simulate::least_key_bytes));
+            memory_caps::check_simulation(plan, &key_bytes, share).map_err(BadInput)?;
             simulate::with_progress(
                 plan,
                 arguments.trace.traces(),
@@ -438,9 +437,8 @@ fn publish_study(arguments: &Arguments, mut study: report::study::Study) -> anyh
     })?;
     study.files = path_texts(&files);
     let written = output::describe_files(&folder, &files);
-    arguments
-        .format
-        .print(&study, &report, written, &folder.join(report::PAGE_FILE))?;
+    let page = folder.join(report::PAGE_FILE);
+    unless_reader_left(arguments.format.print(&study, &report, written, &page))?;
     Ok(if study.failed.is_empty() {
         Exit::Done
     } else {
@@ -502,9 +500,10 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     let format = arguments.format;
     let files = files.map_err(|error| format.print_unsaved(&output, &report, error.into()))?;
     let written = output::describe_files(&folder, &files);
-    format.print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
+    let page = folder.join(report::PAGE_FILE);
+    unless_reader_left(format.print(&output, &report, written, &page))?;
     let is_met = output.expectations.iter().all(|verdict| verdict.held);
-    Ok(crate::command_line::exit_code::of_verdict(
+    Ok(exit_code::of_verdict(
         if is_met {
             Ending::Passed
         } else {
@@ -571,9 +570,8 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         key_patterns,
     };
     drawn.map_err(|error| arguments.format.print_unsaved(&output, &report, error))?;
-    arguments
-        .format
-        .print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
+    let page = folder.join(report::PAGE_FILE);
+    unless_reader_left(arguments.format.print(&output, &report, written, &page))?;
     Ok(runs::exit_of(recording))
 }
 

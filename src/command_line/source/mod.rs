@@ -18,7 +18,7 @@ use super::options::Options;
 use super::{exit_code::Exit, terminal};
 use cachebench_model::limits;
 use cachebench_planning::zipf_keys::{self, Today};
-use cachebench_runner::needs::{self, Work};
+use cachebench_runner::memory_caps::{self, Work};
 use cachebench_support::input::{BadInput, read_text};
 use cachebench_targets as targets;
 use cachebench_workload::examples::BuiltIn;
@@ -200,7 +200,7 @@ impl Source {
         } else {
             Work::Run
         };
-        needs::check_values(plan, work).map_err(BadInput)?;
+        memory_caps::check_values(plan, work).map_err(BadInput)?;
         Ok(resolved)
     }
 

@@ -12,7 +12,7 @@ pub(super) mod progress_view;
 pub(super) mod time_left;
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anstyle::{AnsiColor, Style};
 
@@ -31,23 +31,37 @@ pub(super) fn result(text: &str) -> io::Result<()> {
 /// Like [`result`], for a text that was built without passwords. A mask could only damage it, where a password equals one of its words.
 pub(super) fn unmasked_result(text: &str) -> io::Result<()> {
     let mut out = anstream::stdout().lock();
-    writeln!(out, "{}", mask::for_terminal(text))?;
-    out.flush()
+    let written = writeln!(out, "{}", mask::for_terminal(text));
+    flush(written, out)
 }
 
 /// Prints bytes and a newline to stdout without any change, because they may be a binary value.
 pub(super) fn bytes(bytes: &[u8]) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    out.write_all(bytes)?;
-    out.write_all(b"\n")?;
-    out.flush()
+    let written = out.write_all(bytes).and_then(|()| out.write_all(b"\n"));
+    flush(written, out)
 }
 
 /// Prints the text before the cursor that asks the user for a line.
 pub(super) fn prompt(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    out.write_all(text.as_bytes())?;
-    out.flush()
+    let written = out.write_all(text.as_bytes());
+    flush(written, out)
+}
+
+static HAS_READER_LEFT: AtomicBool = AtomicBool::new(false);
+
+/// Whether stdout is a pipe that was found closed. A lost connection to a server causes the same error.
+pub(super) fn has_reader_left() -> bool {
+    HAS_READER_LEFT.load(Ordering::Relaxed)
+}
+
+fn flush(written: io::Result<()>, mut stdout: impl io::Write) -> io::Result<()> {
+    written.and_then(|()| stdout.flush()).inspect_err(|error| {
+        if error.kind() == io::ErrorKind::BrokenPipe {
+            HAS_READER_LEFT.store(true, Ordering::Relaxed);
+        }
+    })
 }
 
 /// Prints a line to stderr, above the live view if there is one. Errors are ignored, because there is no other place to

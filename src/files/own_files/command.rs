@@ -13,6 +13,8 @@ use cachebench_support::threads::locked;
 pub struct FileChanges {
     pub written: BTreeSet<PathBuf>,
     pub removed: Vec<PathBuf>,
+    /// The files that could not be written, or only in part, beginning with the first one.
+    pub unwritten: Vec<PathBuf>,
 }
 
 struct RunningCommand {
@@ -54,7 +56,13 @@ pub(super) fn note_written(path: &Path) {
     with_running(|command| {
         command.written_ids.extend(FileId::at(path));
         command.changes.written.insert(path.to_owned());
+        command.changes.unwritten.retain(|other| other != path);
     });
+}
+
+/// Makes the command fail at its end, unless it writes `path` after all.
+pub fn note_unwritten(path: &Path) {
+    with_running(|command| command.changes.unwritten.push(path.to_owned()));
 }
 
 pub(super) fn note_removed(path: &Path) {

@@ -67,7 +67,7 @@ impl Drop for Payer {
 
 /// It accepts all requests at once, and sends those that have to wait when replies are read.
 pub(crate) struct GuardedConnection<S> {
-    stream: S,
+    pub(crate) stream: S,
     payer: Payer,
     /// Requests, of which the first `admitted` bytes are paid for, and the first `sent` bytes are sent.
     output: Vec<u8>,

@@ -25,8 +25,9 @@ use crate::job::Job;
 use crate::latency_buckets::LatencyBuckets;
 use crate::schedule::nanoseconds;
 use crate::server_address::Access;
-use crate::transport::Stream;
+use crate::transport::{Stream, guard_socket};
 use cachebench_model::plan::{FanOut, Subscription};
+use cachebench_support::system::socket_guard::SocketGuard;
 use cachebench_support::threads::local_runtime;
 use cachebench_traffic::phase::encode::append_command;
 use cachebench_traffic::{KeyNames, slot};
@@ -91,6 +92,8 @@ struct SubscriberConfig {
     /// The zero point of the times in messages.
     origin: Instant,
     tag: u64,
+    /// Whether the other parts of a run publish to these subscribers too.
+    has_other_parts: bool,
 }
 
 struct Shared {
@@ -113,6 +116,7 @@ impl Subscribers {
             nodes: Nodes::of(job),
             origin: zero(job),
             tag: tag(job),
+            has_other_parts: job.subscribers.is_some(),
         };
         let own = match &job.subscribers {
             Some(share) => share.of(fan_out.subscribers),
@@ -342,6 +346,8 @@ impl ReceivedMessages {
 
 pub(super) struct Subscriber {
     stream: Stream,
+    /// Present if other processes publish to it. Their messages would pile up in the server while this one is suspended.
+    guard: Option<SocketGuard>,
     /// Received bytes that have not been parsed yet.
     bytes: Vec<u8>,
     /// For each publishing connection, the number of the last message that this subscriber received from it.
@@ -353,6 +359,7 @@ impl Subscriber {
     pub(super) async fn open(access: &Access, command: &[u8]) -> Result<Self, LoadError> {
         let mut subscriber = Self {
             stream: open_connection(access).await?,
+            guard: None,
             bytes: Vec::with_capacity(PIECE),
             last: HashMap::new(),
         };
@@ -431,6 +438,10 @@ impl Subscriber {
                 heard.delivered > before
             };
             self.bytes.drain(..used);
+            if self.guard.is_none() && (config.has_other_parts || shared.heard.borrow().foreign > 0)
+            {
+                self.guard = Some(guard_socket(&self.stream)?);
+            }
             // Messages of other programs must not prolong the wait for lost ones.
             if is_news {
                 shared.news.notify_one();

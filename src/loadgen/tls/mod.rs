@@ -6,9 +6,9 @@ pub mod certificate;
 mod verifier;
 
 #[cfg(feature = "tls")]
-pub use with::{Blocking, Connector, Encrypted, with_rules_of_libpq};
+pub use with::{Blocking, Connector, Encrypted, socket, with_rules_of_libpq};
 #[cfg(not(feature = "tls"))]
-pub use without::{Blocking, Connector, Encrypted};
+pub use without::{Blocking, Connector, Encrypted, socket};
 
 use std::io;
 
@@ -99,6 +99,10 @@ mod with {
 
     /// A TCP connection that is encrypted with TLS.
     pub type Encrypted = TlsStream<TcpStream>;
+
+    pub fn socket(stream: &Encrypted) -> &TcpStream {
+        stream.get_ref().0
+    }
 
     /// A blocking TCP connection that is encrypted with TLS.
     pub type Blocking = StreamOwned<ClientConnection, std::net::TcpStream>;
@@ -327,6 +331,10 @@ mod without {
 
     /// Stands for a TLS connection in a build without TLS, in which no such connection exists.
     pub type Encrypted = TcpStream;
+
+    pub fn socket(stream: &Encrypted) -> &TcpStream {
+        stream
+    }
 
     /// Stands for a blocking TLS connection in a build without TLS.
     pub type Blocking = std::net::TcpStream;

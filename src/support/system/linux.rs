@@ -5,7 +5,7 @@ mod processes;
 
 use std::collections::BTreeSet;
 use std::os::fd::{OwnedFd, RawFd};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -20,8 +20,8 @@ use tokio::io::unix::AsyncFd;
 use super::{TcpFigures, arm_processors};
 pub use processes::bind_threads;
 pub(super) use processes::{
-    ended_children_cpu_time, find_server, listeners, members, prepare_child, private_bytes_of_fork,
-    process_cpu_time, resident_bytes, scheduler_files,
+    ended_children_cpu_time, find_server, is_suspended, listeners, members, prepare_child,
+    private_bytes_of_fork, process_cpu_time, resident_bytes, scheduler_files,
 };
 
 /// Returns the numbers of the cores on which the calling thread may run.
@@ -70,6 +70,21 @@ pub fn memory_bytes() -> Option<u64> {
     size(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal")
 }
 
+/// Returns the swap space of the machine.
+pub fn swap_bytes() -> Option<u64> {
+    size(&fs::read_to_string("/proc/meminfo").ok()?, "SwapTotal")
+}
+
+/// Returns the memory of this process that the system cannot take back without swapping.
+pub fn own_memory_bytes() -> Option<u64> {
+    size(&fs::read_to_string("/proc/self/status").ok()?, "RssAnon")
+}
+
+/// Returns a path of the running program that stays valid if its file is replaced, if the system has one.
+pub fn own_program() -> Option<PathBuf> {
+    Some(PathBuf::from("/proc/self/exe")).filter(|path| path.is_symlink())
+}
+
 /// Returns the value of the first line of the form `name: value`.
 fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let value = |line: &'a str| line.strip_prefix(name)?.trim_start().strip_prefix(':');
@@ -84,13 +99,20 @@ fn size(text: &str, name: &str) -> Option<u64> {
 /// Returns the lowest memory limit of the control groups of this process.
 pub fn container_memory_bytes() -> Option<u64> {
     let own_groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let own_group = own_groups
-        .lines()
-        .find_map(|line| line.strip_prefix("0::/"));
-    let root = Path::new("/sys/fs/cgroup");
-    let groups = Path::new(own_group.unwrap_or_default()).ancestors();
-    let files = groups.map(|group| root.join(group).join("memory.max"));
-    let files = files.chain([root.join("memory/memory.limit_in_bytes")]);
+    // The mark of the process's line, the folder and the file, in the second and the first version of control groups.
+    let versions = [
+        ("0::/", "/sys/fs/cgroup", "memory.max"),
+        (
+            ":memory:/",
+            "/sys/fs/cgroup/memory",
+            "memory.limit_in_bytes",
+        ),
+    ];
+    let files = versions.into_iter().flat_map(|(mark, root, file)| {
+        let line = own_groups.lines().find_map(|line| line.split_once(mark));
+        let groups = Path::new(line.map_or("", |(_, group)| group)).ancestors();
+        groups.map(move |group| Path::new(root).join(group).join(file))
+    });
     let limits = files.filter_map(|file| fs::read_to_string(file).ok()?.trim().parse().ok());
     limits.filter(|bytes| *bytes > 0).min()
 }

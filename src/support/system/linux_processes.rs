@@ -48,6 +48,13 @@ impl Stat {
     }
 }
 
+/// Whether a signal or a debugger has stopped the process.
+pub(in crate::system) fn is_suspended(process: u32) -> bool {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    stat.rsplit_once(") ")
+        .is_some_and(|(_, fields)| fields.starts_with(['T', 't']))
+}
+
 fn threads(process: u32) -> impl Iterator<Item = PathBuf> {
     let entries = fs::read_dir(format!("/proc/{process}/task")).into_iter();
     entries.flatten().flatten().map(|thread| thread.path())

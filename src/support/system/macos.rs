@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::os::fd::{AsRawFd as _, FromRawFd as _, OwnedFd, RawFd};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{io, ptr};
 
 use sysinfo::{
-    CpuRefreshKind, MemoryRefreshKind, Pid, Process, ProcessRefreshKind, ProcessesToUpdate, System,
+    CpuRefreshKind, MemoryRefreshKind, Pid, Process, ProcessRefreshKind, ProcessStatus,
+    ProcessesToUpdate, System,
 };
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -66,6 +68,29 @@ pub fn memory_bytes() -> Option<u64> {
     let mut system = system()?;
     system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
     Some(system.total_memory()).filter(|bytes| *bytes > 0)
+}
+
+/// Returns no size, because macOS adds swap space as it is needed.
+pub fn swap_bytes() -> Option<u64> {
+    None
+}
+
+/// Returns the resident memory of this process.
+pub fn own_memory_bytes() -> Option<u64> {
+    resident_bytes(std::process::id())
+}
+
+/// Returns no path, because macOS knows a running program only by that of its file.
+pub fn own_program() -> Option<PathBuf> {
+    None
+}
+
+/// Whether a signal or a debugger has stopped the process.
+pub(super) fn is_suspended(process: u32) -> bool {
+    of_process(process, |found| {
+        u64::from(found.status() == ProcessStatus::Stop)
+    })
+    .is_some()
 }
 
 /// Returns the resident memory of a process.

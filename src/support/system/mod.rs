@@ -4,10 +4,13 @@
 #[cfg(not(target_os = "macos"))]
 mod arm_processors;
 mod cpu_quota;
+pub mod memory_cap;
 #[cfg_attr(not(target_os = "macos"), path = "linux.rs")]
 #[cfg_attr(target_os = "macos", path = "macos.rs")]
 mod os;
 mod process_tree;
+pub mod signal_handlers;
+pub mod socket_guard;
 mod tcp;
 mod watchdog;
 
@@ -20,8 +23,8 @@ use rustix::time::{ClockId, clock_gettime};
 pub use cpu_quota::CpuQuota;
 pub use os::{
     Timer, allowed_cores, bind_threads, container_memory_bytes, current_core, decline_huge_pages,
-    listening_ports, memory_bytes, open_files_advice, processor, run_on, set_idle_priority,
-    sleep_precisely, steal_time, thread_delay,
+    listening_ports, memory_bytes, open_files_advice, own_memory_bytes, own_program, processor,
+    run_on, set_idle_priority, sleep_precisely, steal_time, swap_bytes, thread_delay,
 };
 pub use process_tree::{ProcessTree, RunQueueDelay};
 pub use tcp::TcpFigures;

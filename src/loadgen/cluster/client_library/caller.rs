@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;
+use std::os::fd::BorrowedFd;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -71,6 +72,13 @@ impl LibraryConnection {
 
     pub(crate) fn guarded(connection: GuardedConnection<Stream>) -> Self {
         Self(Kind::Guarded(Box::new(connection)))
+    }
+
+    pub(crate) fn socket(&self) -> Option<BorrowedFd<'_>> {
+        match &self.0 {
+            Kind::Cluster(_) | Kind::Memcached(_) => None,
+            Kind::Guarded(connection) => connection.stream.socket(),
+        }
     }
 
     pub(crate) fn write_now(&mut self, bytes: &[u8], waker: &Waker) -> io::Result<usize> {
