@@ -181,7 +181,8 @@ fn a_failed_capture_keeps_the_previous_file() {
         "{output:?}"
     );
     let mode = file.metadata().expect("a file").permissions().mode();
-    assert_eq!((mode & 0o777, files()), (0o600, 2));
+    // The third file is the list that shows later whether the sample was edited.
+    assert_eq!((mode & 0o777, files()), (0o600, 3));
     let kept = std::fs::read_to_string(file.with_extension("old-1.json"));
     assert_eq!(kept.expect("a file"), "precious");
 }

@@ -76,7 +76,8 @@ impl RowsByDay {
             if nearest.abs() > main.len() as i128 {
                 let side = if nearest > 0 { "after" } else { "before" };
                 let what = format!(
-                    "the time of this row is {} days {side} those of the others; correct it, or remove the row",
+                    "the time of the row at byte {} is {} days {side} those of the others; correct it, or remove the row",
+                    stray.first_offset,
                     format::count(nearest.unsigned_abs() as u64)
                 );
                 return Err(Fault::malformed(stray.first_offset, what));
@@ -105,7 +106,10 @@ mod tests {
     #[test]
     fn a_row_far_from_the_others_is_found() {
         let (offset, what) = stray([vec![7; 50], vec![372], vec![7; 50]].concat()).unwrap();
-        assert!(offset == 500 && what.contains("365 days after"), "{what}");
+        assert!(
+            offset == 500 && what.contains("byte 500 is 365 days after"),
+            "{what}"
+        );
         let (offset, what) = stray([vec![-3], vec![7; 50]].concat()).unwrap();
         assert!(offset == 0 && what.contains("10 days before"), "{what}");
     }
