@@ -39,7 +39,7 @@ struct Lines<'a> {
 pub(super) type Times = fn(&PhaseRecord) -> Option<&Latency>;
 
 /// Draws the plot. Returns `None` if no request was answered.
-pub fn draw(recording: &Recording) -> Option<Svg> {
+pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = how_to_read(recording);
     draw_times(recording, "Latency by percentile", &how_to_read, |phase| {
         Some(&phase.latency)

@@ -9,7 +9,7 @@ use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::{Summary, format};
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub fn draw(recording: &Recording) -> Option<Svg> {
+pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
     survival_curve::draw(
         recording,
         &Subject {

@@ -16,7 +16,7 @@ const FLAT_PIXELS: f64 = 12.0;
 
 const WIDE: &str = "<svg class=\"wide\"";
 const NARROW: &str = "<svg class=\"narrow\"";
-pub const END: &str = "</svg>\n";
+pub(crate) const END: &str = "</svg>\n";
 
 pub(super) fn document(title: &str, how_to_read: &str, wide: Canvas, narrow: &Canvas) -> Svg {
     let room = wide.right() - wide.left();

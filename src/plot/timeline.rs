@@ -11,7 +11,7 @@ use cachebench_model::stats::format;
 const PERIOD_MIN: f64 = 1e-9;
 
 /// Draws the plot. Returns `None` if no phase took any time.
-pub fn draw(recording: &Recording) -> Option<Svg> {
+pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
     let mut rows = vec![
         row(
             recording.plan.throughput_unit(&recording.plan.phases),

@@ -10,7 +10,7 @@ use serde_json::{Number, Value};
 use super::comparison::ComparisonFigures;
 use super::gate::{Basis, Explained, junit, markdown};
 use super::trend::{Question, TrendFigures};
-use super::{Figures, comparison, html, text, trend};
+use super::{Figures, comparison, text, trend};
 use cachebench_model::plan::{Measure, Metric};
 use cachebench_model::recording::records::{Latency, Recording};
 use cachebench_plot as plot;
@@ -87,7 +87,8 @@ fn with(original: &Value, names: &[&str], number: &Value) -> Option<Recording> {
 fn read_everything(recording: &Recording, whole: &Recording) {
     let figures = Figures::new(recording);
     let plots = plot::all(recording);
-    assert!(!html::page(recording, &figures, &plots).is_empty());
+    let page = crate::describe(recording, &figures, Some(&plots));
+    assert!(!crate::document::html::render(&page).is_empty());
     assert!(!text::summary(recording, &figures, 80).is_empty());
     for (first, other) in [(recording, whole), (whole, recording)] {
         let both = [first, other].map(|one| ("a name".to_owned(), one.clone()));

@@ -19,7 +19,7 @@ const OF_NAMES_AND_VALUES: &str = "These sizes count only names and values, and 
     `--memory-like redis-8.8` counts as Redis does.";
 
 /// Returns the note for a recording, or `None` if all its bytes are a real server's, or it has none.
-pub fn note(recording: &Recording) -> Option<&'static str> {
+pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
     let configuration = &recording.server.configuration;
     if is_simulated(recording) {
         return match configuration.get("server").map(String::as_str) {

@@ -16,8 +16,8 @@ use crate::server::client::{Client, Close};
 use crate::server::replication_state::Position;
 use crate::server::{Server, hexadecimal};
 
-pub(crate) use failover::Request as FailoverRequest;
 pub(crate) use failover::FailoverError;
+pub(crate) use failover::Request as FailoverRequest;
 
 use crate::server::replication_state::{Master, ReplicaState};
 

@@ -11,7 +11,11 @@ const CHANNEL: &[u8] = b"__redis__:invalidate";
 impl Server {
     /// Records that a client has read `keys` if its options of CLIENT TRACKING ask for that, so that it is told when
     /// they change.
-    pub(crate) fn track_reads<'k>(&mut self, client: &Client, keys: impl Iterator<Item = &'k [u8]>) {
+    pub(crate) fn track_reads<'k>(
+        &mut self,
+        client: &Client,
+        keys: impl Iterator<Item = &'k [u8]>,
+    ) {
         let is_tracked = match (
             self.tracking.of(client.id).map(|options| options.mode),
             client.caching,

@@ -132,7 +132,11 @@ pub(crate) fn invalidate(bytes: &mut [u8]) {
 
 /// Adds an element to the HyperLogLog `bytes` and returns whether a register changed. A sparse value that would grow
 /// beyond `sparse_most` bytes becomes dense.
-pub(crate) fn add(bytes: &mut Vec<u8>, element: &[u8], sparse_most: usize) -> Result<bool, Corrupt> {
+pub(crate) fn add(
+    bytes: &mut Vec<u8>,
+    element: &[u8],
+    sparse_most: usize,
+) -> Result<bool, Corrupt> {
     let (index, value) = register_of(element);
     let changed = raise(bytes, index, value, sparse_most)?;
     if changed {

@@ -12,7 +12,7 @@ use plotters::style::{FontDesc, FontStyle, register_font};
 use super::{Coverage, SCALE};
 use crate::canvas::{Align, Shape, Text};
 
-/// plotters has one list of fonts for the process, so this name must differ from those of a program that uses our library.
+/// plotters has one list of fonts for the process, in which this is the name of ours.
 const FAMILY: &str = "cachebench";
 
 /// How far the baseline is below the middle of a text, as a multiple of the font size. The SVG has it as `dy`.

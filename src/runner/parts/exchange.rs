@@ -52,7 +52,11 @@ impl Meeting {
     /// # Errors
     ///
     /// See [`Self::hand_in`].
-    pub(crate) fn hand_in_history(&mut self, history: &KeyHistory, count: u64) -> Result<(), PartsError> {
+    pub(crate) fn hand_in_history(
+        &mut self,
+        history: &KeyHistory,
+        count: u64,
+    ) -> Result<(), PartsError> {
         for (number, range) in blocks(count) {
             let key = self.history_key(self.rank, number);
             let bytes = history.encode(range);

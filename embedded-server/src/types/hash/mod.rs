@@ -317,7 +317,12 @@ impl Hash {
 
     /// Sets or removes the expiration time of a field. Returns whether the field exists. Only the `hashtable` encoding can store
     /// expiration times, so the hash may change its encoding.
-    pub(crate) fn set_expire_time(&mut self, field: &[u8], at: Option<u64>, limits: &Limits) -> bool {
+    pub(crate) fn set_expire_time(
+        &mut self,
+        field: &[u8],
+        at: Option<u64>,
+        limits: &Limits,
+    ) -> bool {
         if at.is_some() && !matches!(self.0, Repr::Expiring(_)) && self.contains(field) {
             self.convert_to_hashtable(limits);
             if let Repr::Table(table) = &mut self.0 {
