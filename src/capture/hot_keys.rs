@@ -13,7 +13,8 @@ use cachebench_sizing::sample::capture::HotKey;
 use cachebench_targets::TargetError;
 use cachebench_traces::TraceExt as _;
 use cachebench_traces::key_uses::key_uses;
-use cachebench_traces::trace::{Action, Format, Key, Trace};
+use cachebench_traces::reduce::lines::StoredNames;
+use cachebench_traces::trace::{Action, Format, Key, Request, Trace};
 use cachebench_traffic::belady::Use;
 
 /// The number of keys that are asked for. They take as many commands as one second of sampling.
@@ -24,41 +25,74 @@ const COMMANDS_MAX: usize = 200_000;
 /// The index of a master, a database, and the name of a key in it.
 pub type Place = (usize, u32, Vec<u8>);
 
-/// The reads of whole values for each key, and all its uses.
+/// How often the start of a log uses each key.
 #[derive(Default)]
-pub struct KeyReads(BTreeMap<Place, u32>, BTreeMap<Place, u32>);
+pub struct KeyReads {
+    whole_reads: BTreeMap<Place, u32>,
+    uses: BTreeMap<Place, u32>,
+    commands: usize,
+}
 
 impl KeyReads {
-    /// Counts the reads of whole values in the `log` of a `master` or of one of its replicas. The size of a hash says nothing about HGET.
-    pub fn count(&mut self, master: usize, log: impl Read + Send + 'static) {
+    /// Counts the commands at the start of the `log` of one server.
+    pub fn of_log(log: impl Read + Send + 'static) -> Self {
+        let mut reads = Self::default();
         // Whoever uses the log reports what is wrong with it.
-        let Ok(mut trace) = Trace::of_format("", log, &Format::Monitor) else {
+        if let Ok(mut trace) = Trace::of_format("", log, &Format::Monitor) {
+            while reads.commands < COMMANDS_MAX
+                && let Ok(Some(request)) = trace.next()
+                && let Action::Command(words) = request.action
+            {
+                reads.add(0, request.database, words);
+            }
+        }
+        reads
+    }
+
+    /// Counts a command to a `master` or to one of its replicas. Only reads of whole values tell that a key's size matters: the size
+    /// of a hash says nothing about HGET.
+    pub(crate) fn add(&mut self, master: usize, database: u32, words: &[Vec<u8>]) {
+        self.commands += 1;
+        if self.commands > COMMANDS_MAX {
+            return;
+        }
+        let Some(command) = Command::of(words) else {
             return;
         };
-        for _ in 0..COMMANDS_MAX {
-            let Ok(Some(request)) = trace.next() else {
-                break;
-            };
-            let Action::Command(words) = request.action else {
-                continue;
-            };
-            let is_whole =
-                Command::of(words).is_some_and(|command| command.returns_whole_value(words));
-            key_uses(&request, &mut |used| {
-                if let Key::Name(name) = used.key {
-                    let place = (master, request.database, name.to_vec());
-                    if is_whole && matches!(used.used, Some(Use::Read)) {
-                        *self.0.entry(place.clone()).or_default() += 1;
-                    }
-                    *self.1.entry(place).or_default() += 1;
+        // The capture sends these itself, for random keys.
+        if command.name.starts_with("object") || matches!(command.name, "memory|usage" | "pttl") {
+            return;
+        }
+        let is_whole = command.returns_whole_value(words);
+        let request = Request {
+            at_ns: 0,
+            database,
+            action: Action::Command(words),
+        };
+        key_uses(&request, &mut |used| {
+            if let Key::Name(name) = used.key {
+                let place = (master, database, name.to_vec());
+                if is_whole && matches!(used.used, Some(Use::Read)) {
+                    *self.whole_reads.entry(place.clone()).or_default() += 1;
                 }
-            });
+                *self.uses.entry(place).or_default() += 1;
+            }
+        });
+    }
+
+    /// Adds the counts of another log.
+    pub fn merge(&mut self, other: Self) {
+        for (place, reads) in other.whole_reads {
+            *self.whole_reads.entry(place).or_default() += reads;
+        }
+        for (place, uses) in other.uses {
+            *self.uses.entry(place).or_default() += uses;
         }
     }
 
     /// The keys that the logs name most often, with any command.
     pub fn most_named(&self) -> Vec<Place> {
-        let repeated = self.1.iter().filter(|(_, uses)| **uses > 1);
+        let repeated = self.uses.iter().filter(|(_, uses)| **uses > 1);
         let ranked = BTreeSet::from_iter(repeated.map(|(place, uses)| (Reverse(uses), place)));
         ranked
             .into_iter()
@@ -68,8 +102,8 @@ impl KeyReads {
     }
 
     /// Returns the hottest keys that still exist, the hottest first, or a remark if a server cannot be asked.
-    pub fn sizes(self, topology: &Topology) -> Result<Vec<HotKey>, String> {
-        self.ask(topology).map_err(|error| {
+    pub fn sizes(self, topology: &Topology, names: &StoredNames) -> Result<Vec<HotKey>, String> {
+        self.ask(topology, names).map_err(|error| {
             format!(
                 "The sizes of the most read keys are unknown: {}.",
                 without_advice(&error)
@@ -77,8 +111,8 @@ impl KeyReads {
         })
     }
 
-    fn ask(self, topology: &Topology) -> Result<Vec<HotKey>, TargetError> {
-        let repeated = self.0.into_iter().filter(|(_, reads)| *reads > 1);
+    fn ask(self, topology: &Topology, names: &StoredNames) -> Result<Vec<HotKey>, TargetError> {
+        let repeated = self.whole_reads.into_iter().filter(|(_, reads)| *reads > 1);
         let hottest = BTreeSet::from_iter(repeated.map(|(key, reads)| (Reverse(reads), key)));
         let mut by_database = BTreeMap::<_, Vec<_>>::new();
         for (rank, (_, (master, database, name))) in (0..KEYS_MAX).zip(hottest) {
@@ -100,7 +134,7 @@ impl KeyReads {
                 for ((rank, name), reply) in group.iter().zip(replies.iter().skip(1)) {
                     if let Value::Integer(bytes) = reply {
                         sized[*rank] = Some(HotKey {
-                            checksum: HotKey::checksum(name),
+                            checksum: HotKey::checksum(&names.of(name)),
                             memory_bytes: bytes.unsigned_abs(),
                         });
                     }
@@ -132,10 +166,9 @@ mod tests {
                 command.replace(' ', "\" \"")
             )
         });
-        let mut reads = KeyReads::default();
-        reads.count(0, std::io::Cursor::new(log.concat()));
+        let reads = KeyReads::of_log(std::io::Cursor::new(log.concat()));
         let counted = reads
-            .0
+            .whole_reads
             .iter()
             .map(|((.., name), reads)| (char::from(name[0]), *reads));
         assert_eq!(Vec::from_iter(counted), [('a', 3), ('b', 1), ('d', 1)]);

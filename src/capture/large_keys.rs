@@ -9,10 +9,12 @@ use super::topology::Topology;
 use super::{CaptureError, names};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::stats::format;
+use cachebench_model::usage::personal::has_unknown_word;
 use cachebench_sizing::sample::account::table_bytes_max;
 use cachebench_sizing::sample::capture::{Capture, FoundKey, HotKey, KeyKind};
 use cachebench_sizing::sample::key_sample::SampledKey;
 use cachebench_traces::key_pattern::{printable_name, with_short_ids};
+use cachebench_traces::reduce::lines::StoredNames;
 
 /// A large key has at least this part of the memory. The second is for a key outside the patterns, of whose kind the sample says nothing.
 const PARTS: [u64; 2] = [1000, 10_000];
@@ -32,6 +34,8 @@ type Part = (std::cmp::Reverse<u64>, u64, usize, u32);
 pub struct Search<'a> {
     topology: &'a Topology,
     capture: &'a mut Capture,
+    /// The names that the keys have in the logs, if there are any.
+    logged: Option<&'a StoredNames>,
     least_bytes: [u64; 2],
     /// The patterns of the sample without `*`, the most specific first.
     patterns: Vec<names::Pattern>,
@@ -44,7 +48,11 @@ pub struct Search<'a> {
 
 impl<'a> Search<'a> {
     /// Returns nothing if the server does not tell the sizes of keys.
-    pub fn new(topology: &'a Topology, capture: &'a mut Capture) -> Option<Self> {
+    pub fn new(
+        topology: &'a Topology,
+        capture: &'a mut Capture,
+        logged: Option<&'a StoredNames>,
+    ) -> Option<Self> {
         let (least_bytes, explained_bytes) = limits(capture).filter(|_| !capture.lacks_sizes)?;
         let patterns = names::most_specific_first(capture)
             .into_iter()
@@ -54,6 +62,7 @@ impl<'a> Search<'a> {
         Some(Self {
             topology,
             capture,
+            logged,
             patterns,
             least_bytes,
             explained_bytes,
@@ -254,7 +263,10 @@ impl<'a> Search<'a> {
                 .push((key.memory_bytes, with_short_ids(&printable_name(name), "*")));
             self.capture.large_keys.push(FoundKey {
                 key,
-                checksum: HotKey::checksum(name),
+                checksum: match self.logged {
+                    Some(names) => HotKey::checksum(&names.of(name)),
+                    None => HotKey::checksum(name),
+                },
             });
         }
         Ok(())
@@ -304,8 +316,9 @@ fn prefix(name: &[u8]) -> String {
         .iter()
         .take_while(|byte| byte.is_ascii_lowercase() || **byte == b'_')
         .count();
-    match name.split_at(length) {
-        (word @ [_, ..], [b':', ..]) => format!("{}:*", String::from_utf8_lossy(word)),
+    let word = String::from_utf8_lossy(&name[..length]);
+    match name[length..] {
+        [b':', ..] if length > 0 && !has_unknown_word(&word) => format!("{word}:*"),
         _ => "*".to_owned(),
     }
 }
@@ -317,8 +330,14 @@ mod tests {
     #[test]
     fn a_found_key_keeps_at_most_its_prefix() {
         assert_eq!(
-            ["queue:mail", "ann@example.com:inbox", "celery"].map(|name| prefix(name.as_bytes())),
-            ["queue:*", "*", "*"]
+            [
+                "queue:mail",
+                "ann@example.com:inbox",
+                "celery",
+                "acme:export"
+            ]
+            .map(|name| prefix(name.as_bytes())),
+            ["queue:*", "*", "*", "*"]
         );
     }
 }

@@ -2,6 +2,7 @@
 
 pub mod histogram;
 pub mod personal;
+pub mod vocabulary;
 
 use std::collections::BTreeMap;
 

@@ -62,7 +62,7 @@ fn name_large_keys(contents: &mut Contents, capture: &Capture, logs: &[std::path
         .filter(|_| !capture.large_keys.is_empty())
         .filter_map(|path| std::fs::File::open(path).ok())
     {
-        uses.count(0, log);
+        uses.merge(KeyReads::of_log(log));
     }
     let named = uses.most_named();
     for FoundKey { key, checksum } in &capture.large_keys {

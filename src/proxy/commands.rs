@@ -7,6 +7,7 @@ use embedded_server::resp::{Batch, Parser};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use cachebench_loadgen::resp::scan::{LINE_LIMIT, Malformed, number};
+use cachebench_traces::reduce::Words;
 use cachebench_traces::trace::recorded::WORDS_MAX;
 
 /// Maximum length in bytes of a word whose contents are looked at.
@@ -26,37 +27,39 @@ struct Span {
 
 /// The name and the arguments of a command.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Words<'a> {
+pub(super) struct ParsedWords<'a> {
     bytes: &'a [u8],
     spans: &'a [Span],
     /// Whether words are missing, because the command is too large.
     pub(super) is_cut: bool,
 }
 
-impl<'a> Words<'a> {
-    pub(super) fn count(&self) -> usize {
-        self.spans.len()
-    }
-
-    pub(super) fn length(&self, place: usize) -> u32 {
-        self.spans.get(place).map_or(0, |span| span.length)
-    }
-
+impl<'a> ParsedWords<'a> {
     #[inline]
     fn kept(&self, span: &Span) -> &'a [u8] {
         let range = span.start as usize..span.end as usize;
         self.bytes.get(range).unwrap_or_default()
     }
+}
 
-    /// The word at `place`, unless it is missing or long.
+impl<'a> Words<'a> for ParsedWords<'a> {
     #[inline]
-    pub(super) fn get(&self, place: usize) -> Option<&'a [u8]> {
+    fn count(&self) -> usize {
+        self.spans.len()
+    }
+
+    #[inline]
+    fn length(&self, place: usize) -> u32 {
+        self.spans.get(place).map_or(0, |span| span.length)
+    }
+
+    #[inline]
+    fn get(&self, place: usize) -> Option<&'a [u8]> {
         let span = self.spans.get(place)?;
         (span.length as usize <= WORD_BYTES_MAX).then(|| self.kept(span))
     }
 
-    /// A hash of the word at `place`, also of a long one.
-    pub(super) fn digest(&self, place: usize) -> u64 {
+    fn digest(&self, place: usize) -> u64 {
         let kept = self.spans.get(place).map(|span| self.kept(span));
         let kept = kept.unwrap_or_default();
         match kept.first_chunk() {
@@ -113,7 +116,7 @@ impl Commands {
     pub(super) fn next<'a, 'i: 'a>(
         &'a mut self,
         input: &mut &'i [u8],
-    ) -> Result<Option<Words<'a>>, Malformed> {
+    ) -> Result<Option<ParsedWords<'a>>, Malformed> {
         if !self.is_within_command() {
             if input.is_empty() {
                 return Ok(None);
@@ -121,7 +124,7 @@ impl Commands {
             self.spans.clear();
             self.spans.shrink_to(IDLE_CAPACITY);
             if let Some(bytes) = self.whole(input).and_then(|end| input.split_off(..end)) {
-                return Ok(Some(Words {
+                return Ok(Some(ParsedWords {
                     bytes,
                     spans: &self.spans,
                     is_cut: false,
@@ -132,7 +135,7 @@ impl Commands {
             self.kept.shrink_to(IDLE_CAPACITY);
             self.is_cut = false;
         }
-        Ok(self.piecewise(input)?.then_some(Words {
+        Ok(self.piecewise(input)?.then_some(ParsedWords {
             bytes: &self.kept,
             spans: &self.spans,
             is_cut: self.is_cut,

@@ -7,6 +7,7 @@ use super::replies::{Element, Replies};
 use super::scripts::{ScriptRun, ScriptRuns};
 use super::unanswered::{Kind, Queue, ReplyMode, Sent};
 use cachebench_model::command_table::argument_roles::Returns;
+use cachebench_traces::reduce::Words as _;
 use cachebench_traces::trace::Outcome;
 use cachebench_traces::trace::recorded::{Context, DISORDER_MAX_US};
 
@@ -93,7 +94,7 @@ impl Conversation {
                     if let Some(probes) = &mut journal.probes {
                         self.wants_probe |= probes.is_due(&words, &mut self.previous_kind);
                     }
-                    let command = journal.redactor.encode(&words, encoded);
+                    let command = journal.encode(&words, encoded);
                     Sent {
                         kind: command.map_or(Kind::Plain, |command| Kind::of(command, &words)),
                         returns: command
@@ -335,7 +336,7 @@ fn store_script(run: &ScriptRun, mut context: Context, journal: &mut Journal) {
             return;
         };
         encoded.clear();
-        let command = journal.redactor.encode(&words, &mut encoded);
+        let command = journal.encode(&words, &mut encoded);
         let returns = command.map_or(Returns::Value, |command| command.arguments.returns);
         let reply = replies.next(&mut received, words.count() as u64);
         let reply = reply.ok().flatten().unwrap_or_default();

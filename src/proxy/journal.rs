@@ -2,18 +2,22 @@
 
 use std::collections::BTreeMap;
 
+use super::commands::ParsedWords;
 use super::probe::Probes;
-use super::redact::Redactor;
 use super::replies::Element;
+use cachebench_model::command_table::Command;
 use cachebench_model::command_table::argument_roles::Returns;
+use cachebench_traces::reduce::Reducer;
 use cachebench_traces::trace::recorded::write::{Block, Detail, StoredReply};
-use cachebench_traces::trace::recorded::{Context, End, WORDS_MAX};
+use cachebench_traces::trace::recorded::{COMMAND_BYTES_MAX, Context, End, WORDS_MAX};
 use cachebench_traces::trace::{ErrorCode, Outcome};
 
 /// Size in bytes from which a block is complete.
 const BLOCK_BYTES: usize = 64 << 10;
 /// Size in bytes from which a block ends even within a transaction. With the largest command, it is below the limit of the format.
 const LARGE_BLOCK_BYTES: usize = 8 << 20;
+/// Maximum size in bytes of a stored command.
+const STORED_BYTES_MAX: usize = 16 << 20;
 
 /// What has passed through the proxy.
 #[derive(Debug, Clone, Default)]
@@ -34,7 +38,7 @@ pub struct Totals {
 
 /// The records that have not been handed to the writer yet.
 pub(super) struct Journal {
-    pub(super) redactor: Redactor,
+    pub(super) reducer: Reducer,
     pub(super) totals: Totals,
     /// Commands after this time are not stored.
     pub(super) until_us: u64,
@@ -45,9 +49,9 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub(super) fn new(redactor: Redactor) -> Self {
+    pub(super) fn new(reducer: Reducer) -> Self {
         Self {
-            redactor,
+            reducer,
             totals: Totals::default(),
             until_us: u64::MAX,
             probes: None,
@@ -57,7 +61,29 @@ impl Journal {
         }
     }
 
-    /// Stores a command. `words` come from the [`Redactor`], and `reply` is empty if there was none.
+    /// Appends what is stored of a command to `out`, or nothing if it is too large. Returns its line in the command table.
+    #[inline]
+    pub(super) fn encode(
+        &mut self,
+        words: &ParsedWords<'_>,
+        out: &mut Vec<u8>,
+    ) -> Option<&'static Command> {
+        let start = out.len();
+        let mut replayed_bytes = 0;
+        let command = self.reducer.reduce(words, |word| {
+            replayed_bytes += word.length() as u64;
+            word.append_to(out);
+        });
+        if words.is_cut
+            || out.len() - start > STORED_BYTES_MAX
+            || replayed_bytes > COMMAND_BYTES_MAX
+        {
+            out.truncate(start);
+        }
+        command
+    }
+
+    /// Stores a command. `words` come from [`Self::encode`], and `reply` is empty if there was none.
     #[inline]
     pub(super) fn command(
         &mut self,

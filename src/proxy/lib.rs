@@ -3,17 +3,15 @@
 //! One thread serves all connections. It forwards each batch first and reads it afterwards, while the receiver is already working. A
 //! second thread compresses and writes the trace, and if it falls behind, commands are dropped from the trace and counted.
 
+mod clients;
 mod commands;
 mod conversation;
 mod journal;
-mod keyed_hash;
-mod layouts;
 mod listen;
 mod output;
 mod probe;
 mod proxy;
 mod pushes;
-mod redact;
 mod relay;
 mod replies;
 mod scripts;
@@ -23,13 +21,13 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Sender, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant, SystemTime};
 
-use ring::rand::SystemRandom;
 use tokio::sync::oneshot;
 
+pub use clients::Clients;
 pub use journal::Totals;
 pub use listen::Listen;
 pub use output::{Output, Written};
@@ -41,16 +39,14 @@ use cachebench_model::plan::{Address, Endpoint, Timeouts, Tls};
 use cachebench_support::threads::local_runtime;
 use cachebench_targets::InfoExt as _;
 use cachebench_targets::{TargetError, external};
-use cachebench_traces::key_pattern::starts::constant_starts;
+use cachebench_traces::reduce::{Hashing, KeyedHash, NameHasher, Reducer};
 use cachebench_traces::trace::recorded::Header;
 use cachebench_traces::trace::recorded::write::{Block, Packer};
 use conversation::Conversation;
 use journal::Journal;
-use keyed_hash::KeyedHash;
 use listen::Listeners;
 use output::Writer;
-use proxy::{Proxy, Upstream};
-use redact::Redactor;
+use proxy::{Orders, Proxy, Upstream};
 use scripts::EmbeddedServer;
 
 /// Why a recording cannot begin.
@@ -144,8 +140,8 @@ impl Server {
 /// What is recorded.
 #[derive(Debug)]
 pub struct Settings {
-    pub hashes_names: bool,
-    /// The words that stay readable in hashed names, or `None` for those with which patterns begin.
+    pub hashing: Hashing,
+    /// The words that stay readable in hashed names, or `None` for those of patterns.
     pub kept_words: Option<BTreeSet<String>>,
     /// The key of all hashes, or `None` for a random one.
     pub hash_key: Option<Vec<u8>>,
@@ -171,22 +167,32 @@ pub struct Recorder {
 }
 
 /// A proxy that records.
-#[derive(Debug)]
 pub struct Running {
+    pub clients: Arc<Clients>,
+    end_recording: Option<oneshot::Sender<()>>,
     stop: oneshot::Sender<Option<i32>>,
-    thread: JoinHandle<Option<Summary>>,
+    recorded: Receiver<(Totals, Writer)>,
+    thread: JoinHandle<Option<()>>,
 }
 
 impl Recorder {
     pub fn listen(address: &Listen) -> Result<Self, RecordError> {
-        let ((start, started), (stop, stopped)) = (oneshot::channel::<Proxy>(), oneshot::channel());
+        let (start, started) = oneshot::channel::<Proxy>();
+        let (end_recording, recording_ended) = oneshot::channel();
+        let (stop, stopped) = oneshot::channel();
+        let (hand_over, recorded) = channel();
+        let orders = Orders {
+            end_recording: recording_ended,
+            stop: stopped,
+            recorded: hand_over,
+        };
         let ((report, bound), address) = (sync_channel(1), address.clone());
         let serve = move || {
             let runtime = local_runtime();
             let runtime = runtime
                 .map_err(|error| report.send(Err(RecordError::System(error))))
                 .ok()?;
-            let summary = runtime.block_on(async {
+            let ended = runtime.block_on(async {
                 let failed = |source| RecordError::Listen {
                     address: address.clone(),
                     source,
@@ -196,11 +202,12 @@ impl Recorder {
                     .map_err(|source| report.send(Err(failed(source))))
                     .ok()?;
                 report.send(Ok(listeners.address.clone())).ok()?;
-                started.await.ok()?.run(listeners, stopped).await
+                started.await.ok()?.run(listeners, orders).await;
+                Some(())
             });
             // A lookup of the server's name cannot be cancelled.
             runtime.shutdown_background();
-            summary
+            ended
         };
         let thread = thread::Builder::new().name("proxy".to_owned()).spawn(serve);
         let thread = thread.map_err(RecordError::System)?;
@@ -210,7 +217,13 @@ impl Recorder {
         Ok(Self {
             address,
             start,
-            running: Running { stop, thread },
+            running: Running {
+                clients: Arc::default(),
+                end_recording: Some(end_recording),
+                stop,
+                recorded,
+                thread,
+            },
         })
     }
 
@@ -221,15 +234,11 @@ impl Recorder {
         settings: &Settings,
         notices: Sender<Notice>,
     ) -> Result<Running, RecordError> {
-        let hash = Arc::new(match &settings.hash_key {
+        let hash = match &settings.hash_key {
             Some(key) => KeyedHash::new(key),
-            None => {
-                let key = ring::rand::generate::<[u8; 32]>(&SystemRandom::new());
-                let key =
-                    key.map_err(|_| RecordError::System(io::Error::other("no random numbers")))?;
-                KeyedHash::new(&key.expose())
-            }
-        });
+            None => KeyedHash::random().map_err(RecordError::System)?,
+        };
+        let hasher = NameHasher::new(hash, settings.hashing);
         let (started, date) = (
             Instant::now(),
             SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default(),
@@ -239,30 +248,61 @@ impl Recorder {
             program: concat!("cachebench ", env!("CARGO_PKG_VERSION")).to_owned(),
             started_us: date.as_micros() as u64,
             has_script_commands: server.upstream.scripts.is_some(),
-            pattern_words: (settings.hashes_names).then(|| redact::pattern_words(&named, &hash)),
-            hash_check: settings.hashes_names.then(|| hash.check()),
+            ..header_for(&hasher, &named)
         };
-        let mut journal = Journal::new(Redactor::new(Arc::clone(&hash), settings.hashes_names));
+        let mut journal = Journal::new(Reducer::new(hasher.clone()));
         journal.probes = settings.probes_pipelines.then(probe::Probes::new);
         journal.until_us = settings
             .length
             .map_or(u64::MAX, |length| length.as_micros() as u64);
         let learns_words = settings.kept_words.is_none();
-        let writer = Writer::start(output, header, hash, learns_words, notices.clone())?;
-        let proxy = Proxy::new(server.upstream.clone(), (journal, writer), notices, started);
+        let writer = Writer::start(output, header, hasher, learns_words, notices.clone())?;
+        let clients = Arc::clone(&self.running.clients);
+        let proxy = Proxy::new(
+            server.upstream.clone(),
+            (journal, writer),
+            clients,
+            notices,
+            started,
+        );
         // The thread waits for this, and if it has ended, `finish` says so.
         let _ = self.start.send(proxy);
         Ok(self.running)
     }
 }
 
+/// The fields of a header that say how names are hashed, and which `words` a reader gets back.
+fn header_for(hasher: &NameHasher, words: &BTreeSet<String>) -> Header {
+    if !hasher.hashes_names() {
+        return Header::default();
+    }
+    Header {
+        pattern_words: Some(hasher.with_hashes(words)),
+        hash_check: Some(hasher.check()),
+        has_ordinary_words: hasher.hashing == Hashing::Ids,
+        ..Header::default()
+    }
+}
+
 impl Running {
-    /// Closes all connections and completes the trace. `exit_code` is that of the command that was run. Returns `None` if the proxy has
-    /// failed.
+    /// Completes the trace, while the proxy goes on forwarding. Returns `None` if the proxy has failed.
+    pub fn end_recording(&mut self) -> Option<Summary> {
+        self.end_recording.take()?.send(()).ok()?;
+        self.recorded.recv().ok().map(complete)
+    }
+
+    /// Closes all connections and completes the trace. `exit_code` is that of the command that was run. Returns `None` if the recording
+    /// has ended before, or the proxy has failed.
     pub fn finish(self, exit_code: Option<i32>) -> Option<Summary> {
         let _ = self.stop.send(exit_code);
-        self.thread.join().ok().flatten()
+        self.thread.join().ok()?;
+        self.recorded.recv().ok().map(complete)
     }
+}
+
+fn complete((totals, writer): (Totals, Writer)) -> Summary {
+    let written = writer.finish(totals.end.clone());
+    Summary { totals, written }
 }
 
 /// Returns the trace of one connection on which the `pieces` pass, a microsecond apart. Each says whether the client has sent it. This is
@@ -275,8 +315,13 @@ pub fn trace_of<'a>(
     pieces: impl IntoIterator<Item = (bool, &'a [u8])>,
     hashes_names: bool,
 ) -> io::Result<Vec<u8>> {
-    let hash = Arc::new(KeyedHash::new(b""));
-    let mut journal = Journal::new(Redactor::new(Arc::clone(&hash), hashes_names));
+    let hashing = if hashes_names {
+        Hashing::Ids
+    } else {
+        Hashing::Fields
+    };
+    let hasher = NameHasher::new(KeyedHash::new(b""), hashing);
+    let mut journal = Journal::new(Reducer::new(hasher.clone()));
     let (mut conversation, mut now_us) = (Conversation::new(1, None), 0);
     for (is_from_client, bytes) in pieces {
         now_us += 1;
@@ -287,11 +332,8 @@ pub fn trace_of<'a>(
     }
     conversation.close(now_us, &mut journal);
     journal.close_block();
-    let names = journal.redactor.new_sample();
-    let header = Header {
-        pattern_words: names.map(|names| redact::pattern_words(&constant_starts(&names), &hash)),
-        ..Header::default()
-    };
+    let words = hasher.constant_words(&journal.reducer.sample.names());
+    let header = header_for(&hasher, &words);
     let (mut file, mut packer, mut last) = (header.lines(), Packer::new()?, Block::default());
     for block in journal.take_blocks() {
         packer.pack(&block, &mut file)?;

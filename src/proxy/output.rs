@@ -10,11 +10,9 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use super::keyed_hash::KeyedHash;
-use super::redact::pattern_words;
 use super::{Notice, RecordError};
 use cachebench_support::threads::locked;
-use cachebench_traces::key_pattern::starts::constant_starts;
+use cachebench_traces::reduce::NameHasher;
 use cachebench_traces::trace::recorded::write::{Block, Packer};
 use cachebench_traces::trace::recorded::{End, Header, is_trace};
 
@@ -150,11 +148,13 @@ impl Writer {
     pub(super) fn start(
         mut output: Output,
         header: Header,
-        hash: Arc<KeyedHash>,
+        hasher: NameHasher,
         learns_words: bool,
         notices: Sender<Notice>,
     ) -> Result<Self, RecordError> {
         let path = output.path.clone();
+        // The header of a pipe cannot be written again.
+        let learns_words = learns_words && output.is_regular;
         let lines = header.lines();
         let written = output.file.write_all(&lines);
         written.map_err(|source| RecordError::Output { path, source })?;
@@ -164,7 +164,7 @@ impl Writer {
         let mut disk = Disk {
             output,
             header,
-            hash,
+            hasher,
             packer: Packer::new().map_err(RecordError::System)?,
             packed: Vec::new(),
             missing: 0,
@@ -201,7 +201,7 @@ impl Writer {
         let _ = (self.tasks).send(Task::Write(block, std::mem::take(&mut self.dropped)));
     }
 
-    /// Has the words with which the patterns of `names` begin written into the header.
+    /// Has the words of the patterns of `names` written into the header.
     pub(super) fn learn_patterns(&self, names: Vec<Vec<u8>>) {
         if !self.learns_words {
             return;
@@ -239,7 +239,7 @@ impl Writer {
 struct Disk {
     output: Output,
     header: Header,
-    hash: Arc<KeyedHash>,
+    hasher: NameHasher,
     packer: Packer,
     packed: Vec<u8>,
     /// Number of commands that are neither in the file nor marked as missing there.
@@ -259,8 +259,8 @@ impl Disk {
                     block.bytes().len()
                 }
                 Task::LearnPatterns(names) => {
-                    let words = constant_starts(&names);
-                    self.header.pattern_words = Some(pattern_words(&words, &self.hash));
+                    let words = self.hasher.constant_words(&names);
+                    self.header.pattern_words = Some(self.hasher.with_hashes(&words));
                     let written = self.output.file.write_all_at(&self.header.lines(), 0);
                     if self.check(written) {
                         self.progress.note_words_of(&self.header);

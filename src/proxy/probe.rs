@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::commands::Words;
+use super::commands::ParsedWords;
+use cachebench_traces::reduce::Words as _;
 
 pub(super) const HOLD: Duration = Duration::from_millis(2);
 /// After so many commands of a place, the distance between probes doubles, so that a long suite loses hardly more time than a short one.
@@ -23,7 +24,7 @@ impl Probes {
     }
 
     /// `previous` is the kind of the connection's last command, and becomes that of `words`.
-    pub(super) fn is_due(&mut self, words: &Words<'_>, previous: &mut u64) -> bool {
+    pub(super) fn is_due(&mut self, words: &ParsedWords<'_>, previous: &mut u64) -> bool {
         let [name, key] = [0, 1].map(|place| words.get(place).unwrap_or_default());
         let letters = key.iter().position(|byte| !byte.is_ascii_alphabetic());
         let prefix = letters.filter(|end| key[*end].is_ascii_punctuation());

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
@@ -13,13 +14,13 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, Sleep, interval, sleep};
 
 use super::conversation::Conversation;
-use super::journal::Journal;
+use super::journal::{Journal, Totals};
 use super::listen::Listeners;
 use super::output::Writer;
 use super::probe::HOLD;
 use super::relay::{Relay, State};
 use super::scripts::Scripts;
-use super::{Notice, Summary};
+use super::{Clients, Notice};
 use cachebench_loadgen::transport::Stream;
 use cachebench_loadgen::{Access, open_connection};
 
@@ -43,11 +44,23 @@ pub(super) struct Upstream {
     pub(super) scripts: Option<Scripts>,
 }
 
+/// What the proxy waits for, and where its trace goes at the end.
+pub(super) struct Orders {
+    /// Ends the recording, while the clients go on.
+    pub(super) end_recording: oneshot::Receiver<()>,
+    /// Closes all connections. It brings the exit code of the command, or `None` if there was no command.
+    pub(super) stop: oneshot::Receiver<Option<i32>>,
+    /// The receiver completes the trace, so that the proxy never waits for the disk.
+    pub(super) recorded: Sender<(Totals, Writer)>,
+}
+
 /// What all connections share.
 pub(super) struct Proxy {
     upstream: Upstream,
     journal: Journal,
-    writer: Writer,
+    /// Absent once the recording has ended.
+    writer: Option<Writer>,
+    clients: Arc<Clients>,
     notices: Sender<Notice>,
     started: Instant,
     buffer: Box<[u8]>,
@@ -69,13 +82,15 @@ impl Proxy {
     pub(super) fn new(
         upstream: Upstream,
         (journal, writer): (Journal, Writer),
+        clients: Arc<Clients>,
         notices: Sender<Notice>,
         started: Instant,
     ) -> Self {
         Self {
             upstream,
             journal,
-            writer,
+            writer: Some(writer),
+            clients,
             notices,
             started,
             buffer: vec![0; READ_BYTES].into(),
@@ -85,40 +100,63 @@ impl Proxy {
         }
     }
 
-    /// Serves clients until `stop` brings the exit code of the command, or `None` if there was no command.
-    pub(super) async fn run(
-        self,
-        listeners: Listeners,
-        stop: oneshot::Receiver<Option<i32>>,
-    ) -> Option<Summary> {
+    /// Serves clients until it gets the order to stop.
+    pub(super) async fn run(self, listeners: Listeners, orders: Orders) {
         let (shared, mut connections) = (Rc::new(RefCell::new(self)), JoinSet::new());
+        let recording = async {
+            if orders.end_recording.await.is_ok() {
+                shared.borrow_mut().store_no_further_commands();
+                await_replies(&shared).await;
+                shared.borrow_mut().hand_over_trace(None, &orders.recorded);
+            }
+            std::future::pending().await
+        };
         let exit_code = tokio::select! {
-            exit_code = end(&shared, stop) => exit_code,
+            exit_code = end(&shared, orders.stop) => exit_code,
+            () = recording => None,
             () = accept(&shared, &listeners, &mut connections) => None,
             () = flush_regularly(&shared) => None,
         };
         drop(listeners);
         connections.shutdown().await;
-        let mut proxy = Rc::into_inner(shared)?.into_inner();
-        proxy.flush(true);
-        let mut totals = proxy.journal.totals;
-        totals.end.exit_code = exit_code;
-        let written = proxy.writer.finish(totals.end.clone());
-        Some(Summary { totals, written })
+        shared
+            .borrow_mut()
+            .hand_over_trace(exit_code, &orders.recorded);
+    }
+
+    fn store_no_further_commands(&mut self) {
+        let now_us = microseconds_since(self.started);
+        self.journal.until_us = self.journal.until_us.min(now_us);
+    }
+
+    fn hand_over_trace(&mut self, exit_code: Option<i32>, recorded: &Sender<(Totals, Writer)>) {
+        self.flush(true);
+        if let Some(writer) = self.writer.take() {
+            let mut totals = self.journal.totals.clone();
+            totals.end.exit_code = exit_code;
+            // Without a receiver, the recording could not begin.
+            let _ = recorded.send((totals, writer));
+        }
     }
 
     #[inline]
     fn hand_over_blocks(&mut self) {
         for block in self.journal.take_blocks() {
-            self.writer.write(block);
+            if let Some(writer) = &mut self.writer {
+                writer.write(block);
+            }
         }
     }
 
     fn flush(&mut self, learns_patterns: bool) {
         self.journal.close_block();
         self.hand_over_blocks();
-        if learns_patterns && let Some(names) = self.journal.redactor.new_sample() {
-            self.writer.learn_patterns(names);
+        let sample = &mut self.journal.reducer.sample;
+        if let Some(writer) = &self.writer
+            && learns_patterns
+            && std::mem::take(&mut sample.has_changed)
+        {
+            writer.learn_patterns(sample.names());
         }
     }
 
@@ -133,6 +171,11 @@ async fn end(shared: &Shared, stop: oneshot::Receiver<Option<i32>>) -> Option<i3
     let exit_code = stop.await.ok().flatten();
     // A command that has ended may have left commands in its sockets, so these are read to their end.
     shared.borrow_mut().is_ending = exit_code.is_none();
+    await_replies(shared).await;
+    exit_code
+}
+
+async fn await_replies(shared: &Shared) {
     let (began, mut quiet) = (Instant::now(), 0);
     // Between two looks, every socket that was ready has had its turn.
     while quiet < 2 && began.elapsed() < DRAIN_MAX {
@@ -143,7 +186,6 @@ async fn end(shared: &Shared, stop: oneshot::Receiver<Option<i32>>) -> Option<i3
             0
         };
     }
-    exit_code
 }
 
 async fn flush_regularly(shared: &Shared) {
@@ -154,7 +196,7 @@ async fn flush_regularly(shared: &Shared) {
         ticks.tick().await;
         let mut proxy = shared.borrow_mut();
         let age = proxy.started.elapsed();
-        let is_due = age >= patterns_due && proxy.writer.is_idle();
+        let is_due = age >= patterns_due && proxy.writer.as_ref().is_some_and(Writer::is_idle);
         if is_due {
             patterns_due = age + (age / 2).min(PATTERNS_INTERVAL_MAX);
         }
@@ -221,6 +263,7 @@ impl Connection {
     fn new(shared: &Shared) -> Self {
         let mut proxy = shared.borrow_mut();
         proxy.busy += 1;
+        proxy.clients.arrive();
         proxy.journal.totals.connections += 1;
         Self {
             shared: Rc::clone(shared),
@@ -277,6 +320,7 @@ impl Drop for Connection {
     fn drop(&mut self) {
         let proxy = &mut *self.shared.borrow_mut();
         proxy.busy -= usize::from(self.is_busy);
+        proxy.clients.leave();
         (self.conversation).close(microseconds_since(proxy.started), &mut proxy.journal);
     }
 }

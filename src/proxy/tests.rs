@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::io::Cursor;
 
-use super::keyed_hash::{KeyedHash, integer, smallest_like};
 use super::trace_of;
 use cachebench_traces::TraceExt as _;
 use cachebench_traces::key_pattern::patterns;
@@ -106,29 +105,6 @@ fn a_replay_gets_what_it_needs_and_no_values() {
 }
 
 #[test]
-fn members_stay_different_and_need_the_same_memory() {
-    let hash = KeyedHash::new(b"key");
-    let numbers = (-140..140).chain(4000..4200).chain([i64::MIN, i64::MAX]);
-    let mut members: Vec<_> = numbers
-        .map(|number| number.to_string().into_bytes())
-        .collect();
-    members.extend((0..100).map(|number| format!("0{number}").into_bytes()));
-    members.extend((0..=255).flat_map(|byte| [vec![byte], vec![b'-', byte]]));
-    let members: BTreeSet<_> = members.into_iter().collect();
-    let (mut replaced, mut unchanged) = (BTreeSet::new(), 0);
-    for member in &members {
-        let mut other = member.clone();
-        hash.member(&mut other);
-        let class = |word: &[u8]| integer(word).map(smallest_like);
-        assert_eq!(class(&other), class(member), "{member:?}");
-        unchanged += usize::from(other == *member);
-        replaced.insert(other);
-    }
-    assert_eq!(replaced.len(), members.len());
-    assert!(unchanged < members.len() / 10, "{unchanged}");
-}
-
-#[test]
 fn hashed_names_keep_patterns_lengths_and_hash_tags() {
     let person = |number: u8| format!("jane{}", char::from(b'a' + number % 26));
     let names = (0..60).flat_map(|number| {
@@ -145,16 +121,14 @@ fn hashed_names_keep_patterns_lengths_and_hash_tags() {
     let stored = stored_words(&commands, true).into_iter();
     let hashed: Vec<_> = stored.map(|mut words| words.remove(1)).collect();
     let names: Vec<_> = names.into_iter().map(String::into_bytes).collect();
-    let (found, real) = (patterns(&hashed), patterns(&names));
-    let later_word = &found[1]["inbox:{*}:".len()..][.."mail".len()];
-    let restored = found.iter().map(|one| one.replace(later_word, "mail"));
-    assert_eq!(restored.collect::<Vec<_>>(), real);
+    let real = patterns(&names);
+    assert_eq!(patterns(&hashed), real);
     assert_eq!(real[..2], ["session:*", "inbox:{*}:mail*"]);
     assert!(hashed.iter().map(Vec::len).eq(names.iter().map(Vec::len)));
     assert_eq!(hashed.iter().collect::<BTreeSet<_>>().len(), names.len());
     assert_eq!(slot::of_key(&hashed[1]), slot::of_key(&hashed[240]));
     let all = String::from_utf8_lossy(&hashed.join(&b' ')).into_owned();
-    for word in ["jane", "mail", "example", "profile", "rgen"] {
+    for word in ["jane", "example", "rgen"] {
         assert!(!all.contains(word), "{word}");
     }
 }
@@ -182,7 +156,7 @@ fn commands_are_read_in_the_order_in_which_they_were_sent() {
     });
     let times: Vec<_> = read(file)
         .iter()
-        .map(|(words, _)| integer(&words[0]).unwrap())
+        .map(|(words, _)| String::from_utf8_lossy(&words[0]).parse::<u64>().unwrap())
         .collect();
     assert_eq!(times, [10, 20, 30, 100_010, 800_000, 900_000]);
 }

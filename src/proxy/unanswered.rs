@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use super::commands::Words;
-use super::keyed_hash::integer;
+use super::commands::ParsedWords;
 use cachebench_model::command_table::argument_roles::Returns;
 use cachebench_model::command_table::{Command, Flag};
+use cachebench_traces::reduce::{Words as _, integer};
 
 /// Size in bytes for which memory stays allocated while no command waits.
 const IDLE_BYTES: usize = 16 << 10;
@@ -49,7 +49,7 @@ pub(super) enum Kind {
 
 impl Kind {
     #[inline]
-    pub(super) fn of(command: &Command, words: &Words<'_>) -> Self {
+    pub(super) fn of(command: &Command, words: &ParsedWords<'_>) -> Self {
         if command.has(Flag::Connection) {
             Self::of_connection_command(command, words).unwrap_or(Self::Plain)
         } else if command.has(Flag::Blocking) {
@@ -61,7 +61,7 @@ impl Kind {
         }
     }
 
-    fn of_connection_command(command: &Command, words: &Words<'_>) -> Option<Self> {
+    fn of_connection_command(command: &Command, words: &ParsedWords<'_>) -> Option<Self> {
         Some(match command.name {
             "multi" => Self::Multi,
             "exec" => Self::Exec,

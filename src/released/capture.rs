@@ -18,6 +18,9 @@ pub mod monitor {
     use crate::runner::StopFlag;
     use crate::workload::plan::Endpoint;
 
+    use cachebench_capture::monitor::Reduction;
+    use cachebench_traces::reduce::{Hashing, KeyedHash, NameHasher};
+
     pub use cachebench_capture::monitor::Recorded;
 
     pub fn record(
@@ -26,8 +29,17 @@ pub mod monitor {
         interrupt: &StopFlag,
         file: &mut dyn Write,
     ) -> Result<Recorded, CaptureError> {
-        cachebench_capture::monitor::record(&endpoint.into(), length, interrupt, file, |_| ())
-            .map(|(recorded, _)| recorded)
+        let hash = KeyedHash::random().map_err(CaptureError::File)?;
+        let reduction = &mut Reduction::new(&NameHasher::new(hash, Hashing::Nothing), 0);
+        cachebench_capture::monitor::record(
+            &endpoint.into(),
+            length,
+            interrupt,
+            file,
+            reduction,
+            |_| (),
+        )
+        .map(|(recorded, _)| recorded)
     }
 }
 

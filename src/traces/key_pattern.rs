@@ -8,7 +8,7 @@ mod compound;
 pub mod matching;
 pub mod of_traces;
 mod random_text;
-pub mod starts;
+pub(crate) mod spans;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

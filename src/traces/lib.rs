@@ -7,6 +7,7 @@ pub mod key_pattern;
 pub mod key_uses;
 pub mod numbered_keys;
 pub mod reactions;
+pub mod reduce;
 mod released;
 pub mod stored_keys;
 pub mod trace;

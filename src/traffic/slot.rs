@@ -25,12 +25,17 @@ const fn shares() -> [u16; 256] {
 /// Returns the hash slot of the key with this name.
 #[must_use]
 pub fn of_key(key: &[u8]) -> u16 {
-    let sum = tag(key).iter().fold(0_u16, |sum, byte| {
+    crc16(0, tag(key)) % SLOTS
+}
+
+/// Continues the checksum `sum`, which begins with 0, over `bytes`.
+#[inline]
+#[must_use]
+pub fn crc16(sum: u16, bytes: &[u8]) -> u16 {
+    bytes.iter().fold(sum, |sum, byte| {
         let [high, _] = sum.to_be_bytes();
-        let share = SHARES.get(usize::from(high ^ byte));
-        (sum << 8) ^ share.copied().unwrap_or_default()
-    });
-    sum % SLOTS
+        (sum << 8) ^ SHARES[usize::from(high ^ byte)]
+    })
 }
 
 /// Returns the hash tag of a key, which is the text between the first `{` and the next `}`, or the whole key if there

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use cachebench_loadgen::StopFlag;
 use cachebench_sizing::advice::LOG_BYTES_MAX;
+use cachebench_traces::reduce::lines::LineReducer;
 use cachebench_traces::trace::memcached_watch::{field, next_line, skipped};
 
 use super::texts::{KEYS_MAX, Texts, is_busy};
@@ -121,6 +122,7 @@ impl Server<'_> {
         until: Instant,
         stop: &StopFlag,
         file: &mut dyn Write,
+        reducer: &mut LineReducer,
     ) -> io::Result<Vec<String>> {
         let mut connection = self.connect()?;
         let mut file = BufWriter::new(file);
@@ -137,7 +139,9 @@ impl Server<'_> {
             match connection.poll() {
                 Ok(None) => {}
                 Ok(Some(line)) => {
-                    file.write_all(line.as_bytes())?;
+                    let mut reduced = Vec::new();
+                    reducer.memcached_line(line.as_bytes(), &mut reduced);
+                    file.write_all(&reduced)?;
                     written.add(&line);
                     cause = (written.bytes >= LOG_BYTES_MAX)
                         .then(|| "it has reached its largest size".to_owned());
@@ -196,6 +200,7 @@ pub fn wait(until: Instant, stop: &StopFlag) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_traces::reduce::{Hashing, KeyedHash, NameHasher};
     use std::io::Read as _;
 
     #[test]
@@ -272,6 +277,7 @@ mod tests {
                 Instant::now() + Duration::from_secs(3600),
                 &StopFlag::default(),
                 &mut log,
+                &mut LineReducer::new(NameHasher::new(KeyedHash::new(b""), Hashing::Ids)),
             )
             .unwrap();
         assert_eq!(log, b"skipped=2\ntype=deleted\nskipped=71\n");

@@ -11,6 +11,7 @@ mod large_values;
 mod lines;
 mod listener;
 mod prepared;
+mod reduction;
 mod watch;
 
 use std::io::Write;
@@ -30,6 +31,7 @@ use cachebench_targets::{TargetError, external};
 pub use harm::USUAL_SHARE_MIN;
 use listener::{EarlyEnd, Listener};
 pub use prepared::Prepared;
+pub use reduction::Reduction;
 
 /// Maximum size of the trace file in bytes.
 const FILE_BYTES_MAX: u64 = 16 << 30;
@@ -73,13 +75,14 @@ pub fn record(
     length: Duration,
     interrupt: &StopFlag,
     file: &mut dyn Write,
+    reduction: &mut Reduction,
     announce: fn(&str),
 ) -> Result<(Recorded, LogCost), CaptureError> {
     let (server, remarks) = single_server(endpoint)?;
     let (mut logs, _) = Prepared::all(&server, length, interrupt)?;
     announce(&Prepared::risks(&logs));
     let log = logs.pop().ok_or(CaptureError::Nothing)?;
-    let (mut recorded, cost) = log.record(length, &interrupt.for_one_run(), file)?;
+    let (mut recorded, cost) = log.record(length, &interrupt.for_one_run(), file, reduction)?;
     recorded.remarks.extend(remarks);
     if cost.slowed_to.is_some() {
         let remark =
@@ -98,6 +101,7 @@ impl Prepared<'_> {
         length: Duration,
         stop: &StopFlag,
         file: &mut dyn Write,
+        reduction: &mut Reduction,
     ) -> Result<(Recorded, LogCost), CaptureError> {
         let (mut gauge, mut watch) = (self.gauge, self.watch);
         let (server, queued_bytes, mut recorded) =
@@ -130,8 +134,8 @@ impl Prepared<'_> {
                 }
                 received
             });
-            let written =
-                write(&texts, &queued_bytes, file, &mut recorded).inspect_err(|_| stop.end_run());
+            let written = write(&texts, &queued_bytes, file, reduction, &mut recorded)
+                .inspect_err(|_| stop.end_run());
             (
                 received.join().unwrap_or(Err(CaptureError::Nothing)),
                 written,
@@ -204,6 +208,7 @@ fn write(
     texts: &Receiver<Vec<u8>>,
     queued_bytes: &AtomicUsize,
     file: &mut dyn Write,
+    reduction: &mut Reduction,
     recorded: &mut Recorded,
 ) -> std::io::Result<()> {
     for text in texts {
@@ -212,8 +217,10 @@ fn write(
                 "it has reached the maximum size of 16 GiB",
             ));
         }
+        let received_bytes = text.len();
+        let text = reduction.apply(&text);
         file.write_all(&text)?;
-        queued_bytes.fetch_sub(text.len(), Ordering::Relaxed);
+        queued_bytes.fetch_sub(received_bytes, Ordering::Relaxed);
         recorded.commands += memchr::memchr_iter(b'\n', &text).count() as u64;
         recorded.bytes += text.len() as u64;
     }

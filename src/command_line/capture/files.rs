@@ -35,7 +35,7 @@ pub(super) fn reserve(path: &Path, keys: u64) -> Result<Option<File>, WriteError
     Ok(Some(file))
 }
 
-fn is_stream(path: &Path) -> bool {
+pub(super) fn is_stream(path: &Path) -> bool {
     path.metadata()
         .is_ok_and(|found| !found.is_file() && !found.is_dir())
         || standard_stream(path).is_some()

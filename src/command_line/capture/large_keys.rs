@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use cachebench_capture::hot_keys::Place;
 use cachebench_capture::large_keys::Search;
 use cachebench_capture::topology::Topology;
 use cachebench_loadgen::StopFlag;
@@ -10,16 +9,17 @@ use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
 use cachebench_sizing::sample::capture::Capture;
 
+use super::logs::Logs;
 use crate::command_line::terminal;
 
 /// Enough for some hundred thousand keys, however short the sample was.
 const LENGTH_MIN: Duration = Duration::from_secs(10);
 
-/// `named` has the keys that the logs name most often. A failure is a remark, because the sample is of use without the search.
+/// It begins with the keys that the `logs` name most often. A failure is a remark, because the sample is of use without the search.
 pub(super) fn find(
     capture: &mut Capture,
     (endpoint, topology): (&Endpoint, &Topology),
-    named: &[Place],
+    logs: &Logs,
     sampled_for: Duration,
     interrupt: &StopFlag,
 ) {
@@ -27,11 +27,12 @@ pub(super) fn find(
         || capture
             .log_cost
             .is_some_and(|cost| cost.slowed_to.is_some());
-    let Some(mut search) = Search::new(topology, capture).filter(|_| !interrupt.is_stopped())
+    let Some(mut search) =
+        Search::new(topology, capture, logs.names.as_ref()).filter(|_| !interrupt.is_stopped())
     else {
         return;
     };
-    let mut result = search.among(named, endpoint.database);
+    let mut result = search.among(&logs.most_named, endpoint.database);
     if let Some(bytes) = search
         .unexplained_bytes()
         .filter(|_| result.is_ok() && !was_harmed)

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use super::files;
+use super::{files, names};
 use crate::command_line::terminal;
 use cachebench_capture::CaptureError;
 use cachebench_capture::hot_keys::{KeyReads, Place};
-use cachebench_capture::monitor::{OTHER_WAYS, Prepared, Recorded, USUAL_SHARE_MIN};
+use cachebench_capture::monitor::{OTHER_WAYS, Prepared, Recorded, Reduction, USUAL_SHARE_MIN};
 use cachebench_capture::topology::Topology;
 use cachebench_files::write::Saved;
 use cachebench_loadgen::StopFlagExt as _;
@@ -16,16 +16,26 @@ use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
 use cachebench_sizing::sample::capture::{Capture, LogCost};
 use cachebench_support::input::BadInput;
+use cachebench_traces::reduce::NameHasher;
+use cachebench_traces::reduce::lines::StoredNames;
+
+/// The logs of a capture.
+#[derive(Default)]
+pub(super) struct Logs {
+    pub(super) files: Vec<Saved>,
+    /// The real names of the keys that they use most often.
+    pub(super) most_named: Vec<Place>,
+    pub(super) names: Option<StoredNames>,
+}
 
 /// Records the logs while `sample` runs, into files next to `path`. A log that fails is a remark, because the sample is of use without it.
-/// `named` gets the keys that the logs name most often.
 pub(super) fn beside(
     topology: &Topology,
     (path, length): (&Path, Duration),
     interrupt: &StopFlag,
-    named: &mut Vec<Place>,
+    hasher: &NameHasher,
     sample: impl FnOnce() -> Result<Capture, CaptureError>,
-) -> anyhow::Result<(Capture, Vec<Saved>)> {
+) -> anyhow::Result<(Capture, Logs)> {
     require_other_name(path, topology.masters())?;
     let (logs, remarks) = Prepared::all(&topology.servers, length, interrupt)?;
     if let Some(write) = logs.iter().find_map(Prepared::large_write) {
@@ -33,27 +43,30 @@ pub(super) fn beside(
         capture.sample.remarks.push(format!(
             "The capture has no log, because {write} {OTHER_WAYS}. `--monitor` logs in spite of that risk."
         ));
-        return Ok((capture, Vec::new()));
+        return Ok((capture, Logs::default()));
     }
     terminal::note(&format!(
-        "Recording the commands of all clients with MONITOR too, including names and values of keys. {}",
+        "Recording the commands of all clients with MONITOR too. {} {}",
+        names::contents(hasher),
         Prepared::risks(&logs)
     ));
     let (stop, keeps_old) = (&interrupt.for_one_run(), &OnceLock::new());
     let (sample, results) = std::thread::scope(|scope| {
         let recorders = Vec::from_iter(logs.into_iter().enumerate().map(|(index, log)| {
             let path = log_path(path, index, topology.masters());
-            let master = log.master().unwrap_or(index);
-            let record = move |file: &mut std::fs::File| {
-                let recorded = log.record(length, stop, file);
-                // An old sample that stays needs its old logs.
-                if *keeps_old.wait() {
-                    Err(CaptureError::Nothing)
-                } else {
-                    recorded
-                }
-            };
-            scope.spawn(move || (master, files::save_log(&path, record)))
+            let mut reduction = Reduction::new(hasher, log.master().unwrap_or(index));
+            scope.spawn(move || {
+                let saved = files::save_log(&path, |file| {
+                    let recorded = log.record(length, stop, file, &mut reduction);
+                    // An old sample that stays needs its old logs.
+                    if *keeps_old.wait() {
+                        Err(CaptureError::Nothing)
+                    } else {
+                        recorded
+                    }
+                });
+                (reduction, saved)
+            })
         }));
         let sample = sample().inspect_err(|_| stop.end_run());
         keeps_old.get_or_init(|| sample.is_err() && files::has_content(path));
@@ -62,32 +75,38 @@ pub(super) fn beside(
             Vec::from_iter(recorders.into_iter().flat_map(|recorder| recorder.join())),
         )
     });
+    let reducers = results.iter().map(|(reduction, _)| &reduction.lines);
+    let stored = names::learn(hasher, reducers, sample.as_ref().ok());
+    // A log is of use even if the sample has failed.
+    let results = results.into_iter().map(|(reduction, saved)| {
+        let restored =
+            saved.and_then(|saved| names::restore(&stored, &saved.0.path).map(|()| saved));
+        (reduction.reads, restored)
+    });
+    let results: Vec<Logged> = results.collect();
     let mut capture = sample?;
     capture.sample.remarks.extend(remarks);
-    let files = add_logs(&mut capture, results, topology, named);
-    Ok((capture, files))
+    let logs = add_logs(&mut capture, results, topology, stored);
+    Ok((capture, logs))
 }
 
-/// The index of a master, with the log of that server or of one of its replicas.
-type Logged = (usize, anyhow::Result<(Saved, Recorded, LogCost)>);
+/// The log of a server, with the keys that it uses.
+type Logged = (KeyReads, anyhow::Result<(Saved, Recorded, LogCost)>);
 
 /// Adds to the sample what the logs have cost, and the sizes of their hottest keys.
 fn add_logs(
     capture: &mut Capture,
     results: Vec<Logged>,
     topology: &Topology,
-    named: &mut Vec<Place>,
-) -> Vec<Saved> {
+    names: StoredNames,
+) -> Logs {
     let (mut files, mut costs, mut reads) = (Vec::new(), Vec::new(), KeyReads::default());
-    for (master, result) in results {
+    for (own_reads, result) in results {
         match result {
             Ok((file, recorded, cost)) => {
                 capture.sample.remarks.extend(recorded.remarks);
-                if !capture.lacks_sizes
-                    && file.path.is_file()
-                    && let Ok(log) = std::fs::File::open(&file.path)
-                {
-                    reads.count(master, log);
+                if !capture.lacks_sizes {
+                    reads.merge(own_reads);
                 }
                 files.push(file);
                 costs.push(cost);
@@ -109,12 +128,16 @@ fn add_logs(
             .map(of_sample)
             .filter(|share| *share < USUAL_SHARE_MIN);
     }
-    *named = reads.most_named();
-    match reads.sizes(topology) {
+    let most_named = reads.most_named();
+    match reads.sizes(topology, &names) {
         Ok(keys) => capture.hot_keys = keys,
         Err(remark) => capture.sample.remarks.push(remark),
     }
-    files
+    Logs {
+        files,
+        most_named,
+        names: Some(names),
+    }
 }
 
 /// The logs of replicas follow those of the `masters`.

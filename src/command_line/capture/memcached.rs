@@ -12,8 +12,10 @@ use cachebench_runner::StopFlag;
 use cachebench_sizing::advice::LOG_BYTES_MAX;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
+use cachebench_traces::reduce::NameHasher;
+use cachebench_traces::reduce::lines::LineReducer;
 
-use super::files;
+use super::{files, names};
 use crate::command_line::terminal;
 
 fn server(endpoint: &Endpoint) -> Result<Server<'_>, BadInput> {
@@ -29,15 +31,15 @@ fn server(endpoint: &Endpoint) -> Result<Server<'_>, BadInput> {
     }
 }
 
-/// Returns the sample for `path`, and its log.
+/// Returns the sample for `path`, and its log if there is a `hasher` for that.
 pub(super) fn sample(
     endpoint: &Endpoint,
     (path, length): (&Path, Duration),
-    with_log: bool,
+    hasher: Option<&NameHasher>,
     interrupt: &StopFlag,
 ) -> anyhow::Result<(Capture, Vec<Saved>)> {
     let (server, log_path) = (server(endpoint)?, path.with_extension("monitor"));
-    if with_log {
+    if hasher.is_some() {
         super::logs::require_other_name(path, 1)?;
     }
     let _reserved = files::reserve(path, KEYS_MAX as u64)?;
@@ -55,13 +57,15 @@ pub(super) fn sample(
         format::seconds(REPLY_TIME_MAX.as_secs_f64())
     ));
     let until = Instant::now() + length;
-    if with_log {
+    let mut log = hasher.map(|hasher| (hasher, LineReducer::new(hasher.clone())));
+    if let Some((hasher, reducer)) = &mut log {
         terminal::note(&format!(
-            "Logging up to {} of requests with `watch`, with names of keys but no values. That costs the server CPU time.",
-            format::bytes(LOG_BYTES_MAX as f64)
+            "Logging up to {} of requests with `watch`, which costs the server CPU time. {}",
+            format::bytes(LOG_BYTES_MAX as f64),
+            names::contents(hasher)
         ));
         let record = |file: &mut std::fs::File| {
-            remarks.extend(server.log(until, interrupt, file)?);
+            remarks.extend(server.log(until, interrupt, file, reducer)?);
             Ok(())
         };
         match files::write_private(&log_path, record) {
@@ -81,6 +85,12 @@ pub(super) fn sample(
             .map(|error| format!("The capture lacks keys: {error}.")),
     );
     let mut capture = texts.capture()?;
+    if let Some(((hasher, reducer), file)) = log.zip(logs.first()) {
+        names::restore(
+            &names::learn(hasher, [&reducer], Some(&capture)),
+            &file.path,
+        )?;
+    }
     capture.sample.remarks.extend(remarks);
     terminal::warnings(&capture.sample.remarks);
     capture.logs = Some(logs.iter().filter_map(files::identify_log).collect());

@@ -4,6 +4,7 @@ mod files;
 mod large_keys;
 mod logs;
 mod memcached;
+mod names;
 mod watch;
 
 use std::path::{Path, PathBuf};
@@ -57,14 +58,17 @@ pub(super) struct Arguments {
     #[arg(long = "keys-per-second", visible_alias = "rate", value_name = "KEYS", value_parser = keys_per_second)]
     rate: Option<u32>,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
-    /// `plan`. The log ends early if it slows the clients down or takes too much memory. It contains names and values of keys
-    #[arg(long, conflicts_with = "rate")]
+    /// `plan`. The log ends early if it slows the clients down or takes too much memory
+    #[arg(long, group = "log", conflicts_with = "rate")]
     monitor: bool,
     /// Sample keys and also log the commands of every server with MONITOR, which gives the most accurate plan. MONITOR adds load:
-    /// logging stops early if it slows clients down or uses too much memory. The logs are saved next to --out, and contain key
-    /// names and values
-    #[arg(long, conflicts_with = "monitor")]
+    /// logging stops early if it slows clients down or uses too much memory. The logs are saved next to --out
+    #[arg(long, group = "log")]
     with_log: bool,
+    /// Store the real names of keys and fields in the logs, although they may contain login tokens. Values are never stored [default:
+    /// their IDs are hashed]
+    #[arg(long, requires = "log")]
+    keep_names: bool,
     #[command(flatten)]
     password: password::PasswordArgs,
 }
@@ -80,7 +84,7 @@ impl Arguments {
     /// The given options that have no effect on an RDB file.
     fn options_for_server(&self) -> impl Iterator<Item = &'static str> {
         #[rustfmt::skip]
-        let Self { length, rate, monitor, with_log: _, watch: _, password, source: _, out: _ } = self;
+        let Self { length, rate, monitor, with_log: _, keep_names: _, watch: _, password, source: _, out: _ } = self;
         let all = [
             monitor.then_some("--monitor"),
             length.map(|_| "--for"),
@@ -229,10 +233,11 @@ fn sample_memcached(
         );
     }
     let path = out(arguments, &host(endpoint), "json");
+    let hasher = names::hasher(arguments.keep_names)?;
     let (capture, logs) = memcached::sample(
         endpoint,
         (&path, arguments.length()),
-        arguments.with_log,
+        arguments.with_log.then_some(&hasher),
         interrupt,
     )?;
     let capture = fit_to_replace(capture, &path)?;
@@ -289,15 +294,16 @@ fn take_sample(
             path,
         )
     };
-    let (mut named, length) = (Vec::new(), arguments.length());
+    let length = arguments.length();
+    let hasher = names::hasher(arguments.keep_names)?;
     let (mut capture, logs) = match arguments.with_log {
-        true => logs::beside(&topology, (path, length), interrupt, &mut named, sample)?,
-        false => (sample()?, Vec::new()),
+        true => logs::beside(&topology, (path, length), interrupt, &hasher, sample)?,
+        false => (sample()?, logs::Logs::default()),
     };
     large_keys::find(
         &mut capture,
         (endpoint, &topology),
-        &named,
+        &logs,
         length,
         interrupt,
     );
@@ -309,8 +315,8 @@ fn take_sample(
         .iter()
         .for_each(|cost| terminal::note(&logs::cost(cost)));
     drop(reserved);
-    capture.logs = Some(logs.iter().filter_map(files::identify_log).collect());
-    Ok((capture, logs))
+    capture.logs = Some(logs.files.iter().filter_map(files::identify_log).collect());
+    Ok((capture, logs.files))
 }
 
 fn warn_of_full(server: &str) {
@@ -418,14 +424,27 @@ fn record(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         out(arguments, &host(endpoint), "monitor"),
         arguments.length(),
     );
+    let hasher = names::hasher(arguments.keep_names)?;
+    let mut reduction = monitor::Reduction::new(&hasher, 0);
     let (saved, recorded, cost) = files::save_log(&path, |file| {
         terminal::note(&format!(
-            "Recording the commands of all clients of {endpoint} for {} with MONITOR, including names and values of keys. Ctrl-C \
-             ends this early.",
+            "Recording the commands of all clients of {endpoint} for {} with MONITOR. {} Ctrl-C ends this early.",
             format::seconds(length.as_secs_f64()),
+            names::contents(&hasher),
         ));
-        monitor::record(endpoint, length, interrupt, file, terminal::note)
+        monitor::record(
+            endpoint,
+            length,
+            interrupt,
+            file,
+            &mut reduction,
+            terminal::note,
+        )
     })?;
+    names::restore(
+        &names::learn(&hasher, [&reduction.lines], None),
+        &saved.path,
+    )?;
     terminal::warnings(&recorded.remarks);
     terminal::note(&logs::cost(&cost));
     let path = &saved.path;

@@ -25,13 +25,18 @@ use super::options::shared::{Length, Out};
 use super::terminal;
 use cachebench_files::own_files::{self, Signature};
 use cachebench_model::plan::{Endpoint, Protocol, Timeouts};
-use cachebench_proxy::{Listen, Notice, Output, RecordError, Recorder, Server, Settings};
+use cachebench_proxy::{
+    Listen, Notice, Output, RecordError, Recorder, Running, Server, Settings, Summary,
+};
 use cachebench_support::input::BadInput;
 use cachebench_support::system;
+use cachebench_traces::reduce::Hashing;
 use cachebench_workload as workload;
 
 /// How often the process looks for signals and for the end of the command.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// After the recording, the proxy ends when no client has been connected for as long as it has recorded, and at least for this time.
+const UNUSED_MIN: Duration = Duration::from_secs(10);
 /// Minimum length in bytes of a hash key. With a short one, all keys could be tried.
 const HASH_KEY_BYTES_MIN: usize = 16;
 /// So many words with so many letters fit into the header of a trace.
@@ -62,12 +67,19 @@ pub(super) struct Arguments {
     listen: Option<Listen>,
     #[command(flatten)]
     length: Length,
-    /// Hash key and channel names. This preserves their lengths, their hash tags, and the constant first word of a pattern such
-    /// as session:*
+    /// After --for, close the connections after at most this time; 0s closes them at once [default: forward as long as clients use the proxy]
+    #[arg(long, value_name = "TIME", requires = "length", conflicts_with = "command", value_parser = forwarding_time)]
+    forward_for: Option<Duration>,
+    /// Store the real names of keys, channels and fields, which may contain login tokens [default: their IDs are hashed; only a
+    /// command without --to keeps the names of its keys]
+    #[arg(long, conflicts_with_all = ["hash_names", "keep_words"])]
+    keep_names: bool,
+    /// Hash every word and number in key and channel names, apart from an ordinary first word such as that of session:*. This preserves
+    /// their lengths and their hash tags, but not their hash slots
     #[arg(long)]
     hash_names: bool,
-    /// With --hash-names, leave only these comma-separated words readable; '' keeps none [default: the constant first words]
-    #[arg(long, value_name = "WORD,...", value_delimiter = ',', requires = "hash_names", value_parser = kept_word)]
+    /// Of the words that are hashed, leave these comma-separated ones readable; '' keeps none [default: those of patterns]
+    #[arg(long, value_name = "WORD,...", value_delimiter = ',', value_parser = kept_word)]
     keep_words: Option<Vec<String>>,
     /// Environment variable with a secret for the hashes, so that they are the same in several traces [default: a random secret]
     #[arg(long, value_name = "NAME")]
@@ -100,6 +112,13 @@ fn listen_address(text: &str) -> Result<Listen, String> {
     })
 }
 
+fn forwarding_time(text: &str) -> Result<Duration, String> {
+    match text {
+        "0" | "0s" => Ok(Duration::ZERO),
+        _ => cachebench_workload::objectives::length(text),
+    }
+}
+
 fn kept_word(text: &str) -> Result<String, String> {
     match text.len() <= KEPT_LETTERS_MAX && text.bytes().all(|byte| byte.is_ascii_alphabetic()) {
         true => Ok(text.to_owned()),
@@ -117,6 +136,19 @@ fn variable_name(text: &str) -> Result<String, String> {
 }
 
 impl Arguments {
+    fn hashing(&self) -> Hashing {
+        let is_test_suite = !self.command.is_empty() && self.to.is_none();
+        if self.keep_names {
+            Hashing::Nothing
+        } else if self.hash_names {
+            Hashing::Words
+        } else if is_test_suite && self.keep_words.is_none() {
+            Hashing::Fields
+        } else {
+            Hashing::Ids
+        }
+    }
+
     fn settings(&self) -> Result<Settings, BadInput> {
         let key = |name: &String| {
             let key = std::env::var_os(name).map(OsString::into_vec);
@@ -138,7 +170,7 @@ impl Arguments {
         }
         Ok(Settings {
             kept_words,
-            hashes_names: self.hash_names,
+            hashing: self.hashing(),
             hash_key: self.hash_key_env.as_ref().map(key).transpose()?,
             length: *self.length,
             probes_pipelines: !self.command.is_empty(),
@@ -236,7 +268,7 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
     );
     passed_signals::catch(!arguments.command.is_empty()).context("cannot handle signals")?;
     let (sender, notices) = channel();
-    let running = recorder
+    let mut running = recorder
         .start(&server, output, &settings, sender)
         .inspect_err(|_| undo())?;
     report::warn_about(&server, endpoint.as_ref(), &address);
@@ -253,27 +285,68 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
     if child.is_none() {
         report::begin(&address, endpoint.as_ref(), *arguments.length);
     }
-    let exit_code = wait(child.as_mut(), *arguments.length, &notices)?;
-    let is_interrupted = passed_signals::has_arrived() && arguments.length.is_some();
-    let summary = running.finish(exit_code);
-    notices
-        .try_iter()
-        .for_each(|notice| report::notice(&notice));
-    let summary =
-        summary.context("the proxy has failed, which is a bug in cachebench; please report it")?;
-    if let Some(earlier) = earlier {
-        terminal::note(&format!(
-            "The earlier trace is now {}; --overwrite would replace it.",
-            earlier.display()
-        ));
+    let began = Instant::now();
+    let report = |summary: Option<Summary>| {
+        notices
+            .try_iter()
+            .for_each(|notice| report::notice(&notice));
+        let summary = summary
+            .context("the proxy has failed, which is a bug in cachebench; please report it")?;
+        if let Some(earlier) = &earlier {
+            terminal::note(&format!(
+                "The earlier trace is now {}; --overwrite would replace it.",
+                earlier.display()
+            ));
+        }
+        anyhow::Ok(report::end(&summary, &path, &address, arguments))
+    };
+    if let Some(child) = &mut child {
+        let exit_code = wait_for_command(child, &notices)?;
+        report(running.finish(Some(exit_code)))?;
+        return Ok(Ending::OfCommand(exit_code));
     }
-    let is_complete = report::end(&summary, &path, &address, child.is_some());
-    Ok(match exit_code {
-        Some(code) => Ending::OfCommand(code),
-        None if !is_complete => Ending::Own(Exit::CouldNot),
-        None if is_interrupted => Ending::Own(Exit::Interrupted),
-        None => Ending::Own(Exit::Done),
-    })
+    let is_over = || {
+        arguments
+            .length
+            .is_some_and(|length| began.elapsed() >= length)
+    };
+    wait_until(is_over, &notices);
+    let is_interrupted = passed_signals::has_arrived() && arguments.length.is_some();
+    let unused = began.elapsed().max(UNUSED_MIN);
+    // Ctrl-C is the usual way to end a recording, whereas a script or the system that sends a signal expects the process to end.
+    passed_signals::forget_interrupt_from_terminal();
+    let is_complete = if passed_signals::has_arrived() {
+        report(running.finish(None))?
+    } else {
+        let is_complete = report(running.end_recording())?;
+        forward(running, (unused, arguments.forward_for), &notices);
+        is_complete
+    };
+    Ok(Ending::Own(if !is_complete {
+        Exit::CouldNot
+    } else if is_interrupted {
+        Exit::Interrupted
+    } else {
+        Exit::Done
+    }))
+}
+
+/// Keeps the application connected after the recording, until it has not used the proxy for `unused`, or for the `longest` time.
+fn forward(
+    running: Running,
+    (unused, longest): (Duration, Option<Duration>),
+    notices: &Receiver<Notice>,
+) {
+    let began = Instant::now();
+    let is_over = || {
+        !running.clients.were_seen_within(unused)
+            || longest.is_some_and(|longest| began.elapsed() >= longest)
+    };
+    if !is_over() {
+        report::forwarding(unused, longest);
+        wait_until(is_over, notices);
+    }
+    running.finish(None);
 }
 
 /// Starts the command, if there is one. If that fails, prints why, and returns the exit code that a shell would give.
@@ -346,31 +419,39 @@ fn url(address: &Listen, endpoint: Option<&Endpoint>) -> String {
     }
 }
 
-/// Waits for the end of the command and returns its exit code, as a shell shows it. Without a command, waits for `length` or a signal.
-fn wait(
-    mut child: Option<&mut Child>,
-    length: Option<Duration>,
-    notices: &Receiver<Notice>,
-) -> anyhow::Result<Option<i32>> {
-    let began = Instant::now();
+/// Waits for the end of the command and returns its exit code, as a shell shows it.
+fn wait_for_command(child: &mut Child, notices: &Receiver<Notice>) -> anyhow::Result<i32> {
     loop {
-        if let Some(child) = &mut child {
-            if let Some(status) = child.try_wait().context("cannot wait for the command")? {
-                return Ok(status.code().or(status.signal().map(|signal| 128 + signal)));
-            }
-            for signal in passed_signals::take() {
-                // It fails only if the command has just ended.
-                let _ = kill_process(Pid::from_child(child), signal);
-            }
-        } else if passed_signals::has_arrived()
-            || length.is_some_and(|length| began.elapsed() >= length)
-        {
-            return Ok(None);
+        if let Some(status) = child.try_wait().context("cannot wait for the command")? {
+            return Ok(status
+                .code()
+                .unwrap_or_else(|| 128 + status.signal().unwrap_or(0)));
         }
-        match notices.recv_timeout(POLL_INTERVAL) {
-            Ok(notice) => report::notice(&notice),
-            Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => std::thread::sleep(POLL_INTERVAL),
+        for signal in passed_signals::take() {
+            // It fails only if the command has just ended.
+            let _ = kill_process(Pid::from_child(child), signal);
         }
+        show_next(notices);
+    }
+}
+
+/// Waits until a time `is_over`, or a signal asks the process to stop.
+fn wait_until(is_over: impl Fn() -> bool, notices: &Receiver<Notice>) {
+    while !is_over() && !passed_signals::has_arrived() {
+        if passed_signals::take_suspension() {
+            terminal::warning(
+                "the proxy is not suspended, because the application would wait for it; use another terminal, or end the recording with Ctrl-C",
+            );
+        }
+        show_next(notices);
+    }
+}
+
+/// Waits a short time for a notice of the proxy.
+fn show_next(notices: &Receiver<Notice>) {
+    match notices.recv_timeout(POLL_INTERVAL) {
+        Ok(notice) => report::notice(&notice),
+        Err(RecvTimeoutError::Timeout) => {}
+        Err(RecvTimeoutError::Disconnected) => std::thread::sleep(POLL_INTERVAL),
     }
 }

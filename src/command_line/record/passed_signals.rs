@@ -31,7 +31,11 @@ extern "C" fn note(signal: libc::c_int, info: *mut libc::siginfo_t, _: *mut libc
 /// because a script that starts the proxy with `&` has it ignored.
 pub(crate) fn catch(has_command: bool) -> io::Result<()> {
     // With a handler for SIGXFSZ, a write beyond `ulimit -f` is an error and does not kill the process.
-    for signal in STOP_SIGNALS.into_iter().chain([Signal::XFSZ]) {
+    for signal in STOP_SIGNALS.into_iter().chain([Signal::XFSZ, Signal::TSTP]) {
+        // A command is suspended together with its proxy, but a running application would wait for it.
+        if signal == Signal::TSTP && has_command {
+            continue;
+        }
         if is_ignored(signal.as_raw()) && (has_command || signal != Signal::INT) {
             continue;
         }
@@ -55,6 +59,20 @@ fn among(bits: u64) -> impl Iterator<Item = Signal> {
 /// Whether a signal has asked the process to stop.
 pub(crate) fn has_arrived() -> bool {
     among(ARRIVED.load(Ordering::Relaxed)).next().is_some()
+}
+
+/// Makes [`has_arrived`] wait for a further signal, if Ctrl-C was the only one so far.
+pub(crate) fn forget_interrupt_from_terminal() {
+    let interrupt = 1 << libc::SIGINT;
+    if TO_PASS.load(Ordering::Relaxed) & interrupt == 0 {
+        ARRIVED.fetch_and(!interrupt, Ordering::Relaxed);
+    }
+}
+
+/// Whether Ctrl-Z was pressed since the last call.
+pub(crate) fn take_suspension() -> bool {
+    let suspension = 1 << libc::SIGTSTP;
+    ARRIVED.fetch_and(!suspension, Ordering::Relaxed) & suspension != 0
 }
 
 /// Takes the signals that the command has not got itself.

@@ -3,12 +3,14 @@
 use std::path::Path;
 use std::time::Duration;
 
+use super::Arguments;
 use crate::command_line::terminal;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
 use cachebench_proxy::{Listen, Notice, Server, Summary, Totals};
 use cachebench_support::shell;
 use cachebench_support::words::{counted, monitor_risk};
+use cachebench_traces::reduce::Hashing;
 
 const FOR_CLUSTERS: &str = concat!(
     "To record a whole cluster, use `cachebench capture URL --monitor`. ",
@@ -58,8 +60,23 @@ pub(crate) fn begin(address: &Listen, endpoint: Option<&Endpoint>, length: Optio
         None => "",
     };
     terminal::note(&format!(
-        "Recording the traffic to {server} {until}. Connect the application to {scheme}://{address}{login}. At the end, the proxy \
-         closes its connections."
+        "Recording the traffic to {server} {until}. Connect the application to {scheme}://{address}{login}."
+    ));
+}
+
+/// Says that the proxy goes on after the recording, and how it ends.
+pub(crate) fn forwarding(unused: Duration, longest: Option<Duration>) {
+    let limit = longest.map_or(String::new(), |longest| {
+        format!(
+            ", and after {} at the latest",
+            format::seconds(longest.as_secs_f64())
+        )
+    });
+    terminal::note(&format!(
+        "The recording is complete, and the proxy goes on forwarding. Point the application back at the server. The proxy ends when no \
+         client has been connected for {}{limit}. To end it now: Ctrl-C, or kill {}",
+        format::seconds(unused.as_secs_f64().round()),
+        std::process::id()
     ));
 }
 
@@ -81,7 +98,7 @@ pub(crate) fn notice(notice: &Notice) {
 }
 
 /// Prints what was recorded and what is missing. Returns whether the disk has taken all of it.
-pub(crate) fn end(summary: &Summary, path: &Path, address: &Listen, has_command: bool) -> bool {
+pub(super) fn end(summary: &Summary, path: &Path, address: &Listen, arguments: &Arguments) -> bool {
     let Summary { totals, written } = summary;
     let (argument, path) = (shell::path(path), path.display());
     let dropped = totals.commands - totals.too_large - written.commands;
@@ -93,7 +110,7 @@ pub(crate) fn end(summary: &Summary, path: &Path, address: &Listen, has_command:
         ));
     }
     if totals.connections == 0 {
-        let advice = match has_command {
+        let advice = match !arguments.command.is_empty() {
             true => {
                 "the command must take the address from REDIS_URL; for another variable add --url-env NAME, and for a fixed port --listen PORT"
             }
@@ -118,13 +135,7 @@ pub(crate) fn end(summary: &Summary, path: &Path, address: &Listen, has_command:
         text.push_str(&format!("; error replies: {}", errors.join(", ")));
     }
     if let Some(words) = &written.kept_words {
-        text.push_str(&match words.is_empty() {
-            true => "\nAll words in key names are hashed. To keep some readable: --keep-words WORD,WORD".to_owned(),
-            false => format!(
-                "\nThese words in key names stay readable: {}. To keep other ones, or none: --keep-words WORD,WORD",
-                words.join(",")
-            ),
-        });
+        text.push_str(&hashed_names(arguments.hashing(), words));
     }
     if written.commands > 0 {
         text.push_str(&format!(
@@ -133,6 +144,25 @@ pub(crate) fn end(summary: &Summary, path: &Path, address: &Listen, has_command:
     }
     terminal::note(&text);
     dropped == 0 && written.is_closed
+}
+
+/// Says what is hashed, and which of the hashed `words` stay readable.
+fn hashed_names(hashing: Hashing, words: &[String]) -> String {
+    let mut text = String::new();
+    if hashing == Hashing::Ids {
+        text.push_str("\nThe IDs in key names are hashed; --keep-names would store them.");
+    } else if words.is_empty() {
+        text.push_str(
+            "\nAll words in key names are hashed. To keep some readable: --keep-words WORD,WORD",
+        );
+    }
+    if !words.is_empty() {
+        text.push_str(&format!(
+            "\nThese words in key names stay readable: {}. To keep other ones, or none: --keep-words WORD,WORD",
+            words.join(",")
+        ));
+    }
+    text
 }
 
 fn warnings(totals: &Totals) -> impl Iterator<Item = String> {

@@ -1,9 +1,15 @@
 //! Hides what may be personal in a key pattern, because patterns reach pull requests and reports.
 
+use super::vocabulary::{humps, is_ordinary};
+
 const SEPARATORS: [char; 5] = [':', '|', '{', '}', '/'];
 
 /// The last part of a key is taken for a name if the one before it begins with one of these.
 const PEOPLE: [&str; 5] = ["user", "author", "customer", "owner", "login"];
+
+/// What follows one of these words belongs to a person or a company, unless it is an ordinary word.
+const OWNERS: &str = "account author client company customer employee inbox login mailbox member org organization owner profile team \
+                      tenant user username workspace";
 
 /// Replaces the value in each `field=value` by `*`.
 pub fn without_values(pattern: &str) -> String {
@@ -61,6 +67,46 @@ pub fn without_names(pattern: &str, is_name: &dyn Fn(&str) -> bool) -> String {
     hidden
 }
 
+/// Whether `part` of a pattern names the owner of its keys, as `acme` does after the `previous` part `tenant`.
+pub fn is_owner(previous: &str, part: &str) -> bool {
+    let kind = previous.strip_suffix('s').unwrap_or(previous);
+    OWNERS.split(' ').any(|one| one.eq_ignore_ascii_case(kind)) && has_unknown_word(part)
+}
+
+/// Whether `text` has a word that is not [ordinary](is_ordinary).
+pub fn has_unknown_word(text: &str) -> bool {
+    let mut words = text.split(|letter: char| !letter.is_ascii_alphabetic());
+    words.any(|word| !is_ordinary(word.as_bytes()))
+}
+
+/// Shortens the words that are not ordinary, where they stand as names do: two in a row, as in `ann_lee` and `AnnLee`, or anywhere
+/// in the name of a single key. There, the first word and those before an ID stay, because they say what kind of key it is.
+pub fn without_unknown_names(pattern: &str, is_single_key: bool) -> String {
+    let is_letter = u8::is_ascii_alphabetic;
+    let pieces = pattern
+        .as_bytes()
+        .chunk_by(|a, b| is_letter(a) && is_letter(b));
+    let pieces: Vec<&[u8]> = pieces.collect();
+    let is_unknown = |word: &[u8]| !is_ordinary(word);
+    let mut hidden = Vec::new();
+    for (place, piece) in pieces.iter().enumerate() {
+        let (before, after) = (&pieces[..place], &pieces[place + 1..]);
+        let is_in_pair = matches!(before, [.., word, b"_"] if is_unknown(word))
+            || matches!(after, [b"_", word, ..] if is_unknown(word))
+            || humps(piece).filter(|hump| is_unknown(hump)).count() > 1;
+        let is_kind = !before.iter().any(|earlier| earlier.iter().any(is_letter))
+            || after.iter().skip(1).any(|later| later == b"*");
+        if !is_unknown(piece) || !is_in_pair && (is_kind || !is_single_key) {
+            hidden.extend_from_slice(piece);
+        } else if matches!(after, [b"*", ..]) {
+            hidden.push(piece[0]);
+        } else {
+            hidden.extend([piece[0], b'*']);
+        }
+    }
+    String::from_utf8_lossy(&hidden).into_owned()
+}
+
 /// Programmers join the words of their own names with underscores, and before an id also with hyphens.
 fn has_form_of_name(part: &str, is_last: bool) -> bool {
     let words = Vec::from_iter(part.split(['.', '-', '_', '+']));
@@ -82,12 +128,34 @@ pub fn means(given: &str, pattern: &str) -> bool {
     let is_hidden = |part: &str| {
         part.contains(char::is_alphabetic) && !pattern.split(SEPARATORS).any(|shown| shown == part)
     };
-    given == pattern || plain == pattern || without_names(&plain, &is_hidden) == pattern
+    let short = without_names(&plain, &is_hidden);
+    given == pattern
+        || plain == pattern
+        || short == pattern
+        || without_unknown_names(&plain, false) == pattern
+        || without_unknown_names(&plain, true) == pattern
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unknown_words_are_hidden_where_names_stand() {
+        for (pattern, is_single_key, shown) in [
+            ("inbox:ann_lee:*", false, "inbox:a*_l*:*"),
+            ("export_ann_lee", false, "export_a*_l*"),
+            ("cart:AnnLee", false, "cart:A*"),
+            ("avatar:ann:large", true, "avatar:a*:large"),
+            ("cart:ann*", true, "cart:a*"),
+            ("zwolle:gadgets:*", true, "zwolle:gadgets:*"),
+            ("shop:gadgets", false, "shop:gadgets"),
+            ("wp:posts:last_changed", true, "wp:posts:last_changed"),
+        ] {
+            assert_eq!(without_unknown_names(pattern, is_single_key), shown);
+            assert!(means(pattern, shown), "{pattern}");
+        }
+    }
 
     #[test]
     fn values_and_names_are_hidden_but_still_found() {

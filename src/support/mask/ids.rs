@@ -4,6 +4,7 @@ use std::ops::Range;
 
 /// Numbers with so many digits stay whole. A one-time code has more.
 const DIGITS_MAX: usize = 5;
+const IPV4_NUMBERS: usize = 4;
 /// Of an id, at most so many characters are shown. That is enough to find its key in a trace.
 const SHOWN_MAX: usize = 4;
 /// And at most one in so many.
@@ -57,6 +58,15 @@ pub fn ids_in(text: &str) -> String {
     shortened(text, ids)
 }
 
+/// Whether an ID is too small to be a secret or to identify a person. An IP address with as few digits is not.
+pub fn is_small_number(id: &[u8]) -> bool {
+    let is_separator = |byte: &u8| byte.is_ascii() && !byte.is_ascii_alphanumeric();
+    let mut digits = id.iter().filter(|byte| !is_separator(byte));
+    digits.clone().count() <= DIGITS_MAX
+        && digits.all(u8::is_ascii_digit)
+        && id.split(is_separator).count() < IPV4_NUMBERS
+}
+
 /// The places of the longest runs of characters that `belong`.
 fn runs(text: &str, belong: impl Fn(char) -> bool) -> impl Iterator<Item = Range<usize>> {
     let all = text.split(move |letter| !belong(letter));
@@ -71,7 +81,7 @@ fn shortened(text: &str, ids: impl IntoIterator<Item = Range<usize>>) -> String 
     for at in ids {
         let id = &text[at.clone()];
         let letters = id.chars().filter(|letter| letter.is_alphanumeric());
-        if letters.clone().count() <= DIGITS_MAX && letters.clone().all(char::is_numeric) {
+        if is_small_number(id.as_bytes()) {
             continue;
         }
         short.push_str(&text[done..at.start]);
@@ -103,6 +113,7 @@ mod tests {
             ("inbox:jane:7", "inbox:*", "inbox:…"),
             ("name:Jürgen", "name:*", "name:J…"),
             ("otp:493817", "otp:*", "otp:4…"),
+            ("ip:10.1.2.3", "ip:*", "ip:…"),
             ("user12345678:cart", "user*:cart", "user1…:cart"),
             (":1:product:20", ":1:product:*", ":1:product:20"),
             ("config", "config", "config"),

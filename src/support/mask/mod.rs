@@ -19,7 +19,7 @@ use std::sync::Mutex;
 pub use control::{for_terminal, in_json, lines, one_line};
 pub use find::in_file;
 use find::{in_argument, is_secret};
-pub use ids::{ids_in, key_name};
+pub use ids::{ids_in, is_small_number, key_name};
 pub use spawned::{assignment, names_secret};
 
 use crate::threads::locked;

@@ -7,9 +7,13 @@ pub(super) const IPV6_GROUPS: usize = 8;
 /// Replaces each UUID, IPv6 address and MAC address by a digit.
 pub(super) fn without_compound_ids(name: &[u8]) -> Vec<u8> {
     replaced(name, |rest, begins_word| {
-        let address = || ipv6(rest).or_else(|| of_form(rest, MAC_ADDRESS));
-        of_form(rest, UUID).or_else(|| begins_word.then(address)?)
+        of_form(rest, UUID).or_else(|| begins_word.then(|| address(rest))?)
     })
+}
+
+/// The length of the IPv6 or MAC address with which `text` begins.
+pub(super) fn address(text: &[u8]) -> Option<usize> {
+    ipv6(text).or_else(|| of_form(text, MAC_ADDRESS))
 }
 
 /// Replaces JSON, URLs, queries and free text by a digit each.

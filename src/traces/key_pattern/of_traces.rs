@@ -26,6 +26,8 @@ const RANDOM_PREFIXES_MIN: usize = 3;
 const ID_LETTERS_MIN: usize = 16;
 /// Words that more keys share name a kind of key, even if they look like a person's name.
 const KEYS_OF_PERSON_MAX: usize = 50;
+/// A shorter word, such as the `v` of a version, follows different kinds of keys alike.
+const KIND_LETTERS_MIN: usize = 3;
 /// Words that follow more parts than this are not examined.
 const PARTS_MAX: usize = 16;
 /// Further patterns are shortened to their first word.
@@ -396,10 +398,8 @@ fn mask_globs(
                 glob.mask(place);
             }
         }
-        (
-            parts,
-            personal::without_names(&personal::without_values(&glob.text()), &|_| false),
-        )
+        let text = personal::without_names(&personal::without_values(&glob.text()), &|_| false);
+        (parts, personal::without_unknown_names(&text, false))
     });
     masked.collect()
 }
@@ -587,7 +587,10 @@ fn mask_data(
         let siblings = Siblings::of(shapes, indices, place);
         let is_data = move |index: &usize| {
             let shape = &siblings.shapes[*index];
-            random.contains(shape.word(place)) || siblings.is_data(shape)
+            let word = shape.word(place);
+            random.contains(word)
+                || personal::is_owner(shape.word(place - 1), word)
+                || siblings.is_data(shape)
         };
         indices.iter().copied().filter(is_data)
     });
@@ -687,6 +690,7 @@ impl<'a> Siblings<'a> {
                 place,
             );
         }
+        siblings.owners.extend(tenants(named(), place));
         siblings
     }
 
@@ -777,6 +781,25 @@ fn owners<'a>(shapes: impl Iterator<Item = &'a Shape>, place: usize) -> HashSet<
     by_rest.into_values().flatten().collect()
 }
 
+/// The words at `place` that may be names, and that go on with the same kind of key as another such word of their trace, as in
+/// `acme:invoice:*` and `globex:invoice:*`.
+fn tenants<'a>(shapes: impl Iterator<Item = &'a Shape>, place: usize) -> HashSet<&'a str> {
+    let mut by_kind = HashMap::<(usize, &str), HashSet<&str>>::new();
+    for shape in shapes.filter(|shape| shape.parts.len() > place + 1) {
+        let kind = shape.word(place + 1);
+        let letters = kind.chars().filter(char::is_ascii_alphabetic).count();
+        if letters < KIND_LETTERS_MIN || !personal::has_unknown_word(shape.word(place)) {
+            continue;
+        }
+        for trace in (0..2).filter(|trace| shape.keys[*trace] > 0) {
+            let words = by_kind.entry((trace, kind)).or_default();
+            words.insert(shape.word(place));
+        }
+    }
+    by_kind.retain(|_, words| words.len() > 1);
+    by_kind.into_values().flatten().collect()
+}
+
 /// The pattern of each shape. A word that is `data` in other keys is hidden at the end of a single key too.
 fn names(shapes: &[Shape], django: &str, data: &HashSet<String>) -> Vec<String> {
     let name = |shape: &Shape, is_short: bool| {
@@ -789,7 +812,10 @@ fn names(shapes: &[Shape], django: &str, data: &HashSet<String>) -> Vec<String> 
         };
         let rest = match shape.most_keys() > KEYS_OF_PERSON_MAX {
             true => text,
-            false => personal::without_names(&text, &is_data),
+            false => personal::without_unknown_names(
+                &personal::without_names(&text, &is_data),
+                shape.most_keys() == 1,
+            ),
         };
         let is_django = shape.parts.first().is_some_and(|start| start == DJANGO);
         let rest = if is_short { first_word(&rest) } else { rest };
@@ -947,6 +973,26 @@ mod tests {
             globs.map(|glob| patterns.of_glob(glob)),
             ["cart:*", "seen:*", "app:search:*"]
         );
+    }
+
+    #[test]
+    fn tenants_are_masked_and_namespaces_are_not() {
+        for (forms, expected) in [
+            (
+                "acme:invoice:# globex:invoice:# globex:user:#",
+                "*:invoice:* *:user:*",
+            ),
+            (
+                "app:t_acme:invoice:# app:t_globex:invoice:#",
+                "app:*:invoice:*",
+            ),
+            ("tenant:acme:invoice:#", "tenant:*:invoice:*"),
+            ("cache:user:# lock:user:#", "cache:user:* lock:user:*"),
+            ("laden:ware:# laden:kunde:#", "laden:kunde:* laden:ware:*"),
+        ] {
+            let keys = (0..60).map(|id| forms.replace('#', &id.to_string()) + " ");
+            assert_eq!(found([&keys.collect::<String>(), ""]).join(" "), expected);
+        }
     }
 
     #[test]

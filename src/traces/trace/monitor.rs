@@ -4,6 +4,7 @@ mod clock;
 mod line;
 mod long_command;
 mod sampling;
+pub(super) mod single_line;
 pub(super) mod start;
 
 use std::ops::Range;
@@ -313,7 +314,7 @@ fn command(
         )
     })?;
     let head = clock.corrected(head);
-    if unquote(rest, arguments)? {
+    if unquote(rest, arguments, WORDS_MAX)? {
         expire_after(&mut arguments.words, head.time_ns);
         return Ok((head, None));
     }
@@ -465,12 +466,12 @@ pub fn ttl_option(words: &[Vec<u8>], names: [&str; 2]) -> Option<usize> {
 }
 
 /// Parses the arguments of a recorded command, which are in quotes. Special characters in them are escaped as `\n`,
-/// `\r`, `\t`, `\a`, `\b`, `\\`, `\"` or `\xHH`, by Kvrocks also as `\v` and `\f`. Returns `false` if more follow after [`WORDS_MAX`].
+/// `\r`, `\t`, `\a`, `\b`, `\\`, `\"` or `\xHH`, by Kvrocks also as `\v` and `\f`. Returns `false` if more follow after `words_max`.
 #[inline]
-fn unquote(mut rest: &[u8], arguments: &mut Arguments) -> Result<bool, String> {
+fn unquote(mut rest: &[u8], arguments: &mut Arguments, words_max: usize) -> Result<bool, String> {
     let (Arguments { words, spare }, mut count) = (arguments, 0);
     while let [b'"', body @ ..] = rest {
-        if count == WORDS_MAX {
+        if count == words_max {
             return Ok(false);
         }
         if count == words.len() {

@@ -7,6 +7,7 @@ use crate::TraceExt as _;
 use crate::trace::Trace;
 use crate::trace::recorded::Header;
 use crate::trace::recorded::names::{for_each_part, word_length};
+use cachebench_model::usage::vocabulary::is_ordinary;
 
 #[derive(Debug, Default)]
 pub(super) enum SharedWords {
@@ -15,8 +16,11 @@ pub(super) enum SharedWords {
     All,
     /// The traces have the same secret, so a word that one of them has kept is known in both. Each word has its hash.
     Restored(BTreeMap<String, String>),
-    /// Only these words are readable in both traces. Of the others, only the lengths can be compared.
-    Only(BTreeSet<String>),
+    /// Only some words are readable in both traces. Of the others, only the lengths can be compared.
+    Only {
+        words: BTreeSet<String>,
+        has_ordinary_words: bool,
+    },
 }
 
 impl SharedWords {
@@ -29,10 +33,14 @@ impl SharedWords {
         let Some(&(first, mine)) = all.first().filter(|_| traces.len() > 1) else {
             return Self::All;
         };
-        let common = || {
-            mine.keys()
-                .filter(|word| all.iter().all(|(_, theirs)| theirs.contains_key(*word)))
+        let is_readable = |word: &&String| {
+            all.iter().all(|(header, theirs)| {
+                theirs.contains_key(*word)
+                    || header.has_ordinary_words && is_ordinary(word.as_bytes())
+            })
         };
+        let listed = || all.iter().flat_map(|(_, words)| words.keys());
+        let common = || listed().filter(is_readable);
         let has_same_secret =
             all.iter().all(
                 |(header, theirs)| match (&first.hash_check, &header.hash_check) {
@@ -46,7 +54,10 @@ impl SharedWords {
             );
         match has_same_secret && all.len() == traces.len() {
             true => Self::Restored(all.iter().flat_map(|(_, words)| (*words).clone()).collect()),
-            false => Self::Only(common().cloned().collect()),
+            false => Self::Only {
+                words: common().cloned().collect(),
+                has_ordinary_words: all.iter().all(|(header, _)| header.has_ordinary_words),
+            },
         }
     }
 
@@ -58,7 +69,7 @@ impl SharedWords {
 
     /// The name from which the pattern of a key is found. Words that cannot be compared become `xxx`.
     pub(super) fn comparable<'a>(&self, name: &'a [u8]) -> Cow<'a, [u8]> {
-        if !matches!(self, Self::Only(_)) {
+        if !matches!(self, Self::Only { .. }) {
             return Cow::Borrowed(name);
         }
         let mut name = name.to_vec();
@@ -81,7 +92,10 @@ impl SharedWords {
 
     fn has(&self, word: &str) -> bool {
         match self {
-            Self::Only(words) => words.contains(word),
+            Self::Only {
+                words,
+                has_ordinary_words,
+            } => words.contains(word) || *has_ordinary_words && is_ordinary(word.as_bytes()),
             Self::All | Self::Restored(_) => true,
         }
     }

@@ -2,7 +2,9 @@
 
 mod command;
 mod files;
+mod forwarding;
 mod names;
+mod private;
 mod protocol;
 mod servers;
 

@@ -78,6 +78,9 @@ pub struct Header {
     /// If names are hashed, a text that is equal in traces with the same secret. Earlier releases did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hash_check: Option<String>,
+    /// Whether the ordinary words in hashed names are stored as they are.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_ordinary_words: bool,
 }
 
 impl Header {

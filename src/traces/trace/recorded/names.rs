@@ -39,11 +39,11 @@ pub fn word_length(part: &[u8]) -> Option<usize> {
 
 /// Restores the words of patterns in hashed names.
 #[derive(Debug, Default)]
-pub(super) struct PatternWords(HashMap<Vec<u8>, Vec<u8>>);
+pub(crate) struct PatternWords(HashMap<Vec<u8>, Vec<u8>>);
 
 impl PatternWords {
     /// `hashes` has the hash of each word.
-    pub(super) fn new(hashes: &BTreeMap<String, String>) -> Self {
+    pub(crate) fn new(hashes: &BTreeMap<String, String>) -> Self {
         let mut words: HashMap<&str, &str> = HashMap::new();
         words.extend(hashes.iter().map(|(word, hash)| (&**hash, &**word)));
         // The hash of a rare word can equal a restored word. To keep them apart, it becomes one of the hashes that are no longer used.
@@ -60,7 +60,7 @@ impl PatternWords {
         Self(pairs.map(|(from, to)| (from.into(), to.into())).collect())
     }
 
-    pub(super) fn restore(&self, name: &mut [u8]) {
+    pub(crate) fn restore(&self, name: &mut [u8]) {
         for_each_part(name, |part| {
             if let Some(length @ 1..) = word_length(part)
                 && let Some(word) = self.0.get(&part[..length])

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::io::{BufRead as _, Read as _};
 
 use super::names::PatternWords;
+use super::write::Word;
 use super::{
-    BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Chain, Context, DISORDER_MAX_US, End, FILLER,
-    HEADER_BYTES_MAX, Header, NAME, VERSION, WORDS_MAX, form, is_trace, tag,
+    BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Chain, Context, DISORDER_MAX_US, End, HEADER_BYTES_MAX,
+    Header, NAME, VERSION, WORDS_MAX, form, is_trace, tag,
 };
 use crate::trace::decompress::{Bytes, fill};
 use crate::trace::monitor::expire_after;
@@ -57,6 +58,11 @@ impl<'a> Cursor<'a> {
     fn take(&mut self, length: u64) -> Result<&'a [u8], Invalid> {
         let length = usize::try_from(length).map_err(|_| Invalid)?;
         self.0.split_off(..length).ok_or(Invalid)
+    }
+
+    fn hash(&mut self) -> Result<u64, Invalid> {
+        let bytes = self.take(8)?.try_into().map_err(|_| Invalid)?;
+        Ok(u64::from_le_bytes(bytes))
     }
 
     fn bytes(&mut self) -> Result<&'a [u8], Invalid> {
@@ -493,11 +499,11 @@ impl Records {
             let mut word = self.spare_words.pop().unwrap_or_default();
             word.clear();
             match head & 3 {
-                form::SIZE => {}
-                form::HASH => word.extend(stored.take(8)?.iter().flat_map(|byte| letters(*byte))),
-                _ => word.extend_from_slice(stored.take(length)?),
+                form::SIZE => Word::Size(length as u32),
+                form::HASH => Word::Hash(length as u32, stored.hash()?),
+                _ => Word::Literal(stored.take(length)?),
             }
-            word.resize(length as usize, FILLER);
+            .append_stand_in(&mut word);
             if head & 3 == form::HASHED_NAME {
                 self.pattern_words.restore(&mut word);
             }
@@ -505,11 +511,6 @@ impl Records {
         }
         Ok((tag, reply))
     }
-}
-
-/// Writes a byte of a hash as two letters. With digits, a stand-in could be an integer, which servers store differently.
-fn letters(byte: u8) -> [u8; 2] {
-    [b'a' + (byte >> 4), b'a' + (byte & 0xf)]
 }
 
 impl Reader for Records {

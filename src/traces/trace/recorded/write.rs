@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Chain, Context, End, HEADER_BYTES_MAX, Header, NAME, VERSION, form, tag};
+use super::{Chain, Context, End, FILLER, HEADER_BYTES_MAX, Header, NAME, VERSION, form, tag};
 use crate::trace::exchange::{ErrorCode, Outcome};
 
 /// Higher levels make the proxy slower, and save little.
@@ -61,6 +61,14 @@ pub enum Word<'a> {
 }
 
 impl Word<'_> {
+    #[inline]
+    pub fn length(self) -> usize {
+        match self {
+            Self::Literal(bytes) | Self::HashedName(bytes) => bytes.len(),
+            Self::Size(length) | Self::Hash(length, _) => length as usize,
+        }
+    }
+
     #[inline(always)]
     pub fn append_to(self, out: &mut Vec<u8>) {
         let mut head = |length: usize, form: u64| put((length as u64) << 2 | form, out);
@@ -80,6 +88,25 @@ impl Word<'_> {
             }
         }
     }
+
+    /// Appends the bytes that a replay sends for the word.
+    #[inline]
+    pub(crate) fn append_stand_in(self, out: &mut Vec<u8>) {
+        let start = out.len();
+        match self {
+            Self::Literal(bytes) | Self::HashedName(bytes) => out.extend_from_slice(bytes),
+            Self::Size(length) => out.resize(start + length as usize, FILLER),
+            Self::Hash(length, hash) => {
+                out.extend(hash.to_le_bytes().into_iter().flat_map(letters));
+                out.resize(start + length as usize, FILLER);
+            }
+        }
+    }
+}
+
+/// Writes a byte of a hash as two letters. With digits, a stand-in could be an integer, which servers store differently.
+fn letters(byte: u8) -> [u8; 2] {
+    [b'a' + (byte >> 4), b'a' + (byte & 0xf)]
 }
 
 /// What is stored of a reply.

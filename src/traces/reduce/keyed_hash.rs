@@ -4,10 +4,12 @@
 //! over their alphabet, which is applied again until the result is of the same kind (cycle walking).
 
 use std::hash::Hasher as _;
+use std::io;
 
 use ring::digest::{SHA256, digest};
+use ring::rand::SystemRandom;
 
-use cachebench_traces::trace::recorded::names::{for_each_part, is_hashed, word_length};
+use crate::trace::recorded::names::{for_each_part, is_hashed, word_length};
 
 const ROUNDS: u8 = 4;
 
@@ -31,7 +33,7 @@ const ALPHABETS: [fn(&u8) -> bool; 12] = [
 ];
 
 /// The value of a word that servers store as an integer.
-pub(super) fn integer(word: &[u8]) -> Option<i64> {
+pub fn integer(word: &[u8]) -> Option<i64> {
     match word {
         [b'0'] => Some(0),
         [b'1'..=b'9', ..] | [b'-', b'1'..=b'9', ..] if word.len() <= 20 => {
@@ -60,7 +62,7 @@ struct Alphabet {
 }
 
 /// A keyed hash function, and the permutations that are made of it.
-pub(super) struct KeyedHash {
+pub struct KeyedHash {
     key: (u64, u64),
     alphabets: Vec<Alphabet>,
     /// For each byte, a bit for each alphabet that has it.
@@ -68,7 +70,14 @@ pub(super) struct KeyedHash {
 }
 
 impl KeyedHash {
-    pub(super) fn new(secret: &[u8]) -> Self {
+    /// A hash whose secret ends with this process.
+    pub fn random() -> io::Result<Self> {
+        let secret = ring::rand::generate::<[u8; 32]>(&SystemRandom::new());
+        let secret = secret.map_err(|_| io::Error::other("the system gives no random numbers"))?;
+        Ok(Self::new(&secret.expose()))
+    }
+
+    pub fn new(secret: &[u8]) -> Self {
         let mut key = [0; 16];
         key.copy_from_slice(&digest(&SHA256, secret).as_ref()[..16]);
         let key = u128::from_le_bytes(key);
@@ -97,11 +106,6 @@ impl KeyedHash {
         hasher.write(&purpose.to_le_bytes());
         hasher.write(bytes);
         hasher.finish()
-    }
-
-    /// A text that is the same for the same secret, and does not give it away.
-    pub(super) fn check(&self) -> String {
-        format!("{:016x}", self.hash(u64::MAX - 1, b""))
     }
 
     /// Replaces a field or a member. An integer becomes one that needs as much memory, and nothing else becomes an integer.
@@ -164,5 +168,35 @@ impl KeyedHash {
                 *byte = alphabet.bytes[if sum < size { sum } else { sum - size }];
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn members_stay_different_and_need_the_same_memory() {
+        let hash = KeyedHash::new(b"key");
+        let numbers = (-140..140).chain(4000..4200).chain([i64::MIN, i64::MAX]);
+        let mut members: Vec<_> = numbers
+            .map(|number| number.to_string().into_bytes())
+            .collect();
+        members.extend((0..100).map(|number| format!("0{number}").into_bytes()));
+        members.extend((0..=255).flat_map(|byte| [vec![byte], vec![b'-', byte]]));
+        let members: BTreeSet<_> = members.into_iter().collect();
+        let (mut replaced, mut unchanged) = (BTreeSet::new(), 0);
+        for member in &members {
+            let mut other = member.clone();
+            hash.member(&mut other);
+            let class = |word: &[u8]| integer(word).map(smallest_like);
+            assert_eq!(class(&other), class(member), "{member:?}");
+            unchanged += usize::from(other == *member);
+            replaced.insert(other);
+        }
+        assert_eq!(replaced.len(), members.len());
+        assert!(unchanged < members.len() / 10, "{unchanged}");
     }
 }

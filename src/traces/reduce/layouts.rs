@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use super::commands::Words;
+use super::Words;
 use cachebench_model::command_table::Command;
 use cachebench_model::command_table::argument_roles::Role;
 
@@ -26,7 +26,7 @@ pub(super) struct Layouts(Vec<Layout>);
 
 impl Layouts {
     #[inline]
-    pub(super) fn of(&mut self, words: &Words<'_>) -> &Layout {
+    pub(super) fn of<'a>(&mut self, words: &impl Words<'a>) -> &Layout {
         if self.0.is_empty() {
             self.0.resize(SLOTS + 1, Layout::default());
         }
@@ -45,7 +45,7 @@ impl Layouts {
 
 impl Layout {
     #[inline(never)]
-    fn find(&mut self, name: &[u8], words: &Words<'_>) {
+    fn find<'a>(&mut self, name: &[u8], words: &impl Words<'a>) {
         let depends_on_words = Cell::new(false);
         let word = |place| {
             depends_on_words.set(true);
