@@ -313,7 +313,9 @@ mod tests {
 
     #[test]
     fn the_number_of_patterns_is_limited() {
-        let name = |number| format!("{}:{}:{number}", word(number % 15), word(number / 15 % 15));
+        // Words of two letters are not taken for the names of tenants.
+        let short = |number: usize| word(number % 15).split_off(1);
+        let name = |number| format!("{}:{}:{number}", short(number), short(number / 15));
         assert_eq!(stored(6750, name).len(), PATTERNS_MAX + 9);
     }
 

@@ -112,7 +112,14 @@ impl NameHasher {
                 Hashing::Nothing | Hashing::Fields => {}
                 Hashing::Ids => kept.extend(words.filter(|word| !is_known(word))),
                 // The only user of a trace looks like a constant, so a word that may be a name is never taken.
-                Hashing::Words => kept.extend(words.next().filter(is_known)),
+                Hashing::Words => {
+                    let start = pattern.split('*').next().unwrap_or_default();
+                    kept.extend(
+                        words
+                            .next()
+                            .filter(|word| is_known(word) && start.contains(word)),
+                    );
+                }
             }
         }
         kept.into_iter().map(str::to_owned).collect()

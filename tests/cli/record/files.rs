@@ -159,7 +159,7 @@ fn send_random_names(proxy: &Proxy, count: usize) {
 fn a_full_disk_leaves_a_gap_and_does_not_harm_the_application() {
     let limited = |command| {
         let mut shell = Command::new("sh");
-        shell.args(["-c", r#"ulimit -f 16; exec "$@""#, "sh"]);
+        shell.args(["-c", r#"ulimit -f 64; exec "$@""#, "sh"]);
         through(shell, &command)
     };
     let mut proxy = Proxy::start_in(Place::with(""), "", limited);

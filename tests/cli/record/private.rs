@@ -198,7 +198,7 @@ fn check_names(place: &Place, users: &[User]) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1, max_shrink_iters: 0, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 1, max_shrink_iters: 0, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn no_file_or_screen_has_a_secret_of_the_application(users in users()) {
