@@ -24,11 +24,13 @@ use cachebench_traffic::value_checksum::Verifier;
 /// Number of requests that are sent together. Their replies fit into the buffer that a server has for each connection anyway.
 pub(super) const WINDOW: u64 = 500;
 /// A server parses so many requests in less memory than the connections of the load have freed.
-const SMALL_WINDOW: u64 = 32;
+const SMALL_WINDOW: u64 = 16;
 /// With more keys than small windows can take in so many round trips, a larger window takes the room of less than a thousandth of them.
 const ROUND_TRIPS_MAX: u64 = 1000;
 /// Across a network, the window grows up to so many bytes of requests. A link of 1 Mbit/s carries them within the default timeout.
 pub const IN_FLIGHT_BYTES: u64 = 512 << 10;
+/// MEMORY USAGE looks at so many elements of a collection, which takes about a millisecond. Its default of five misses large elements.
+const SAMPLES: &[u8] = b"10000";
 /// Number of bytes of a value that are kept. It is larger than the number of digits of any integer, so that a longer value is not
 /// mistaken for one.
 const DIGITS_MAX: usize = 32;
@@ -123,13 +125,22 @@ pub fn delete_named(
 /// Sends MEMORY USAGE for each of `names`, which is no access to a key. The allowance of its node learns from the reply.
 pub fn ask_for_sizes(
     access: &Access,
-    names: impl Iterator<Item = Vec<u8>>,
+    names: &[Vec<u8>],
     limit: Duration,
     interrupt: &StopFlag,
 ) -> Result<(), LoadError> {
-    let append =
-        |name: Vec<u8>, out: &mut Vec<u8>| append_command(&[b"MEMORY", b"USAGE", &name], out);
-    run_for_all(access, names, append, Window::default(), limit, interrupt).map(drop)
+    let append = |name: &Vec<u8>, out: &mut Vec<u8>| {
+        append_command(&[b"MEMORY", b"USAGE", name, b"SAMPLES", SAMPLES], out)
+    };
+    run_for_all(
+        access,
+        names.iter(),
+        append,
+        Window::default(),
+        limit,
+        interrupt,
+    )
+    .map(drop)
 }
 
 /// Sends the request that `append` encodes for each of `keys`.

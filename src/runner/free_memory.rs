@@ -5,9 +5,10 @@
 
 use cachebench_targets::CleanUpExt as _;
 use cachebench_targets::GuardExt as _;
+use cachebench_targets::MeasureExt as _;
 use std::ops::{ControlFlow, Range};
 
-use super::key_names::for_each_replayed_write;
+use super::key_names::{self, for_each_replayed_write};
 use super::stranded_pages::{self, WrittenClasses};
 use super::{RunError, key_memory};
 use cachebench_loadgen::MapExt as _;
@@ -15,14 +16,13 @@ use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::allowance::Shortage;
 use cachebench_loadgen::memcached::stored_key_bytes;
 use cachebench_loadgen::server_address::Peer;
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
     Capacity, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
 };
 use cachebench_model::stats::format;
 use cachebench_targets::{
-    ADMINISTRATION_BYTES, Demand, RunningTarget, Shared, Sharing, TargetError, readers_max,
+    ADMINISTRATION_BYTES, Demand, FULL_BYTES, RunningTarget, Shared, Sharing, TargetError,
 };
 use cachebench_traces::Traces;
 use cachebench_traffic::{KeyNames, ValueGenerator};
@@ -52,6 +52,10 @@ fn stores(plan: &Plan, traces: &Traces) -> bool {
     generates_writes(plan) || !reads_only_traces()
 }
 
+fn publishes(plan: &Plan) -> bool {
+    plan.operations().any(key_names::publishes)
+}
+
 /// Returns an error if `plan` must not run beside other applications' keys. Call this before anything is changed on the server.
 pub(super) fn check(plan: &Plan, traces: &Traces, interrupt: &StopFlag) -> Result<(), TargetError> {
     check_variant(plan, traces, 1, &mut WrittenClasses::default(), interrupt)
@@ -65,7 +69,8 @@ pub(super) fn check_variant(
     classes: &mut WrittenClasses,
     interrupt: &StopFlag,
 ) -> Result<(), TargetError> {
-    let may_not_fit = may_store(plan) || plan.max_clients() > readers_max(0);
+    // The connections of memcached do not count against its limit.
+    let may_not_fit = may_store(plan) || !plan.is_on_memcached();
     let Some(endpoint) = protected(plan).filter(|_| may_not_fit) else {
         return Ok(());
     };
@@ -81,8 +86,15 @@ pub(super) fn check_variant(
         }
         shortage = certain_shortage(plan, &sharing).or_else(|| classes.add(plan, &sharing));
     }
-    let full = || full_node(plan, &sharing, stores, parts).filter(|_| !may_be_leftovers);
-    match shortage.or_else(full) {
+    if shortage.is_none() && !may_be_leftovers {
+        shortage = full_node(plan, &sharing, stores, parts, FULL_BYTES);
+    }
+    refuse_for(shortage)
+}
+
+/// Returns an error if there is a node with a `shortage`.
+fn refuse_for(shortage: Option<(&Shared, String)>) -> Result<(), TargetError> {
+    match shortage {
         None => Ok(()),
         Some((node, lack)) => Err(TargetError::NotAllowed(format!(
             "{}: this workload {lack}, or an empty server. {OR_EVICT}",
@@ -91,28 +103,38 @@ pub(super) fn check_variant(
     }
 }
 
-/// Returns a full node that would not admit the first client of `plan`, and says why. Preparing the run would already evict keys there.
+/// Returns a node with less than `least_bytes` free that would not admit the clients of `plan`, and says why. Preparing the run would
+/// already evict keys there.
 fn full_node<'a>(
     plan: &Plan,
     sharing: &'a Sharing,
     stores: bool,
     parts: u64,
+    least_bytes: u64,
 ) -> Option<(&'a Shared, String)> {
     // A run that sets its own limit is refused for that.
-    (plan.capacity == Capacity::AsConfigured).then_some(())?;
+    if plan.capacity != Capacity::AsConfigured {
+        return None;
+    }
     let clients = clients_on_node(plan, sharing);
     sharing.shared.iter().find_map(|node| {
         let memory = node.memory.as_ref()?;
         // Deleting the keys of an earlier run may free enough.
-        let is_full = memory.slabs.is_none() && memory.free <= ADMINISTRATION_BYTES && !node.has_own_keys;
-        let most = readers_max(memory.limit) * parts;
-        let lack = match stores {
-            true => "writes, but the server has no free memory; use a workload that only reads".to_owned(),
-            false => format!(
-                "has {clients} clients, whose buffers need memory, but the server is full; use fewer clients (at most {most})"
-            ),
+        let may_get_room = node.has_own_keys && plan.clean_up == CleanUp::Always;
+        if memory.slabs.is_some() || memory.free >= least_bytes || may_get_room {
+            return None;
+        }
+        let most = memory.readers_max / parts * parts;
+        let lack = if stores || publishes(plan) {
+            "writes or publishes, but the server has no free memory; use a workload that only reads".to_owned()
+        } else if most == 0 {
+            "needs memory for the buffers of its clients, but the server is full; use a replica".to_owned()
+        } else if clients > most {
+            format!("has {clients} clients, whose buffers need memory, but the server is full; use fewer clients (at most {most})")
+        } else {
+            return None;
         };
-        (is_full && (stores || clients > most)).then_some((node, lack))
+        Some((node, lack))
     })
 }
 
@@ -144,42 +166,40 @@ pub(super) fn guard(
     if stores {
         check_watchable(plan, traces, endpoint, shared).inspect_err(|_| server.refuse())?;
     }
-    if shared.iter().any(|node| node.memory.is_some()) {
-        let has_kept_keys =
-            plan.clean_up != CleanUp::Always && shared.iter().any(|node| node.has_own_keys);
-        let demand = Demand {
-            database: endpoint.database,
-            stores,
-            knows_values: !plan.reads_existing_keys() && !has_kept_keys && sharers == 1,
-            sharers,
-            clients: clients_on_node(plan, &sharing).div_ceil(sharers.max(1)),
-        };
-        server.guard(demand, interrupt);
-        if (plan.reads_existing_keys() || has_kept_keys) && !plan.is_on_memcached() {
-            let names = KeyNames::new(&plan.keys);
-            let numbered = (0..plan.keys.count).map(|key| {
-                let mut name = Vec::new();
-                names.append(key, &mut name);
-                name
-            });
-            match &plan.found_keys {
-                Some(found) => server.measure_keys(found.iter().cloned(), interrupt),
-                None => server.measure_keys(numbered, interrupt),
-            }
-            let is_measured = |operation: &Operation| {
-                operation.names_its_keys()
-                    || operation.key_indices().is_some_and(|keys| keys.is_empty())
-            };
-            let has_other_names =
-                |load: &Load| load.recorded.is_some() || !load.operations.iter().all(is_measured);
-            if plan.loads().any(has_other_names) {
-                server.note_unmeasured(
-                    "it does not measure the keys of traces and templates".to_owned(),
-                );
-            }
+    if shared.iter().all(|node| node.memory.is_none()) {
+        return Ok(());
+    }
+    // Deleting the keys of an earlier run may have freed too little.
+    let shortage = full_node(plan, &sharing, stores, sharers.max(1), ADMINISTRATION_BYTES);
+    refuse_for(shortage).inspect_err(|_| server.refuse())?;
+    let has_own_keys =
+        server.has_keys_of_earlier_run() || shared.iter().any(|node| node.has_own_keys);
+    let has_older_keys =
+        plan.reads_existing_keys() || plan.clean_up != CleanUp::Always && has_own_keys;
+    let demand = Demand {
+        database: endpoint.database,
+        stores,
+        publishes: publishes(plan),
+        knows_values: !has_older_keys && sharers == 1,
+        sharers,
+        clients: clients_on_node(plan, &sharing).div_ceil(sharers.max(1)),
+    };
+    server.guard(demand, interrupt);
+    if !has_older_keys || plan.is_on_memcached() {
+        return Ok(());
+    }
+    match server.measure_keys(&key_names::to_measure(plan), interrupt) {
+        Ok(()) => Ok(()),
+        Err(why) if plan.reads_existing_keys() => Err(TargetError::NotAllowed(format!(
+            "cachebench cannot learn the sizes of the `existing` keys on {endpoint}, because {why}. The replies to large ones could fill \
+             the server's memory. Correct that, or use a replica. {OR_EVICT}"
+        ))),
+        // The keys that this workload has kept are about as large as those that it writes now.
+        Err(why) => {
+            server.note_unmeasured(why);
+            Ok(())
         }
     }
-    Ok(())
 }
 
 /// Returns an error if watching cannot protect the keys on the `shared` nodes from a run that stores something.

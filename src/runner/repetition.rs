@@ -5,6 +5,7 @@ use cachebench_targets::CpuTimesExt as _;
 use cachebench_targets::FailoverWatchExt as _;
 use cachebench_targets::InfoSamplerExt as _;
 use cachebench_targets::LocalSocketExt as _;
+use cachebench_targets::ProbeKeysExt as _;
 use cachebench_targets::RunningTargetExt as _;
 mod afterwards;
 mod checks;
@@ -26,8 +27,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
+use afterwards::count_last_evictions;
 use checks::{info_if_evicting, unix_s};
-use following::{Followed, Following, Setting};
+use following::{Following, Setting};
 use jobs::job;
 use phases::{extent, record_slot_load};
 pub(super) use state::RepetitionState;
@@ -52,7 +54,7 @@ use cachebench_model::plan::{Directive, Load, Operation, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
 use cachebench_targets::calibrate_maxmemory::directives;
-use cachebench_targets::{Info, LocalSocket, Removals, RunningTarget, Sampled, Watch};
+use cachebench_targets::{Info, LocalSocket, Polled, Removals, RunningTarget, Sampled, Watch};
 use cachebench_traffic::Births;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::rng::derive;
@@ -408,19 +410,29 @@ impl Run<'_> {
                 Some(warnings::counters_reset()),
             ));
         }
-        self.look_at_memory(state);
-        self.look_at_clock(state, began_s);
-        self.look_at_rate(state);
-        self.look_at_policy(state);
-        self.look_at_background(state, &before);
-        let result = result
-            .and(gathered)
-            .and_then(|()| self.after_phases(state, removals.as_ref(), followed));
+        let mut result = result.and(gathered);
+        // A lookup that raises the memory limit comes after the checks. Otherwise their INFO commands could evict keys that it looks for.
+        if state.server.has_limit_of_owner() {
+            result = result.and_then(|()| {
+                count_last_evictions(state, removals.as_ref());
+                self.probe(state, followed)
+            });
+            self.look_at_server(state, began_s, &before);
+        } else {
+            self.look_at_server(state, began_s, &before);
+            result = result.and_then(|()| self.probe(state, followed));
+        }
+        let result = result.and_then(|()| self.after_lookup(state, removals.as_ref()));
         // This comes after the surviving keys are counted, because the first SLOWLOG allocates memory, and can make a full server evict keys.
+        self.explain_stalls(state, &polled);
+        result
+    }
+
+    fn explain_stalls(&self, state: &mut RepetitionState, polled: &[Polled]) {
         stalls::explain(
             self.plan,
             state.server.access(),
-            &polled,
+            polled,
             &mut state.repetition,
         );
         // Users know their own servers by their addresses.
@@ -430,18 +442,23 @@ impl Run<'_> {
         stalls::name_nodes(&mut state.repetition, &nodes, &|node| {
             node_name(cluster.as_ref(), node)
         });
-        result
     }
 
-    /// Looks up the surviving keys, reads the writes back and analyses the requests.
-    fn after_phases(
+    fn look_at_server(&mut self, state: &mut RepetitionState, began_s: u64, before: &[Info]) {
+        self.look_at_memory(state);
+        self.look_at_clock(state, began_s);
+        self.look_at_rate(state);
+        self.look_at_policy(state);
+        self.look_at_background(state, before);
+    }
+
+    /// Reads the writes back and analyses the requests.
+    fn after_lookup(
         &mut self,
         state: &mut RepetitionState,
         removals: Option<&Removals>,
-        followed: Option<Followed>,
     ) -> Result<(), RunEnd> {
         self.look_at_missed_events(state);
-        self.probe(state, followed)?;
         self.reconcile(state, removals);
         self.read_back(state)?;
         self.all_parts_there(state)?;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::delete_keys::{self, Clearing, Way};
 use super::lease::{self, Keys};
-use super::{KeyList, KeyNumbers, Kind, RunningTarget, TargetError, restore_config};
+use super::{KeyList, KeyNumbers, Kind, RunningTarget, TargetError, memcached, restore_config};
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::server_address::Peer;
@@ -24,8 +24,12 @@ const RETRY: Duration = Duration::from_millis(100);
 const CLUSTER_REPLY: Duration = Duration::from_secs(1);
 /// How long Sentinels get to replace a master that is frozen at the end of a run.
 const FAILOVER_OF_FROZEN: Duration = Duration::from_secs(2);
-/// A server with up to this number of keys is searched for those of earlier runs, however little the run writes.
+/// A key space of up to this size is deleted from a cluster by its names, also if it is unknown which of them were written.
 const FEW_KEYS: u64 = 10_000;
+/// So many keys of each master are searched for those of a killed run, however little the run writes.
+const SEARCHED_KEYS: u64 = 100_000;
+/// The same on a server that has evicted keys, among which the lease of a killed run may have been.
+const SEARCHED_KEYS_AFTER_EVICTIONS: u64 = 1_000_000;
 /// Finding a key with SCAN and deleting it costs about as much as this many DELs by name.
 const SCAN_COST: u64 = 3;
 
@@ -40,6 +44,13 @@ impl RunningTarget {
             return Ok(());
         };
         let clearing = clearing.clone();
+        let may_search = clearing.when != CleanUp::Never && clearing.way != Way::Database;
+        if may_search
+            && lease::begin_search(&self.access, &clearing.lease)
+            && self.finds_leftovers(plan, &clearing, interrupt)?
+        {
+            lease::note_keys(&self.access, &clearing.lease, Keys::Unknown);
+        }
         let is_free = lease::keys(&self.access, &clearing.lease) == Keys::Removed;
         if clearing.when != CleanUp::Always {
             // The lease must go on saying that there are keys of an earlier run, so that they are deleted at the end.
@@ -47,25 +58,55 @@ impl RunningTarget {
             lease::note_keys(&self.access, &clearing.lease, keys);
             return Ok(());
         }
-        if is_free && clearing.way != Way::Database {
-            // A killed run leaves its lease, but the server may have evicted it. So keys are searched for if that is cheap.
-            let writing = plan.loads().filter(|load| load.writes());
-            let counts = writing.filter_map(|load| load.until.count());
-            let most = counts.fold(FEW_KEYS, u64::saturating_add);
-            if self.stored_keys()?.is_some_and(|keys| keys <= most) {
-                self.try_scan(&clearing, interrupt)?;
-            }
-        } else if clearing.way == Way::Matching {
+        if !is_free && clearing.way == Way::Matching {
             let is_cleared = self.try_scan(&clearing, interrupt)?;
             if let (Kind::External(_, clearing), false) = (&mut self.kind, is_cleared) {
                 clearing.has_leftovers = true;
                 return Ok(());
             }
-        } else {
+        } else if !is_free || clearing.way == Way::Database {
             self.clear(&clearing, interrupt)?;
         }
         lease::note_keys(&self.access, &clearing.lease, Keys::Ours);
         Ok(())
+    }
+
+    /// Whether a sample of the keys shows that a killed run has left some, although its lease is gone.
+    fn finds_leftovers(
+        &mut self,
+        plan: &Plan,
+        clearing: &Clearing,
+        interrupt: &StopFlag,
+    ) -> Result<bool, TargetError> {
+        let Some(stored) = self.stored_keys()? else {
+            return Ok(false);
+        };
+        let has_evicted = stored > SEARCHED_KEYS && self.control.info()?.count("evicted_keys") > 0;
+        let least = if has_evicted {
+            SEARCHED_KEYS_AFTER_EVICTIONS
+        } else {
+            SEARCHED_KEYS
+        };
+        let writing = plan.loads().filter(|load| load.writes());
+        let counts = writing.filter_map(|load| load.until.count());
+        let searched = counts.fold(least, u64::saturating_add);
+        let is_memcached = plan.is_on_memcached();
+        // memcached can only list all its keys at once.
+        if is_memcached
+            && (stored > searched || memcached::check_listing(&mut self.control).is_err())
+        {
+            return Ok(false);
+        }
+        match delete_keys::is_any_among_first(
+            &self.access,
+            &mut self.control,
+            clearing,
+            searched,
+            interrupt,
+        ) {
+            Err(TargetError::Command { .. }) => Ok(false),
+            answer => answer,
+        }
     }
 
     /// Deletes the run's keys from an external server and restores its directives. Returns a message for each failure.

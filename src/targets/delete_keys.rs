@@ -18,7 +18,7 @@ use cachebench_workload::permission::prefix_of;
 use cachebench_workload::permission::{Footprint, flush, footprint};
 
 /// The COUNT option of SCAN. The value is small, so that a SCAN does not block other clients for long.
-const KEYS_A_STEP: &str = "1000";
+const KEYS_A_STEP: u64 = 1000;
 
 /// Describes which keys a run writes to an external server, and how to delete them.
 #[derive(Debug, Clone)]
@@ -57,12 +57,17 @@ impl Clearing {
         Self {
             way,
             when: plan.clean_up,
-            pattern: format!("{}*", literal(&prefix_of(plan))),
+            pattern: pattern_of_prefix(&prefix_of(plan)),
             lease: lease::key_of(plan),
             names: None,
             has_leftovers: false,
         }
     }
+}
+
+/// Returns a glob pattern for all names that start with `prefix`.
+pub(super) fn pattern_of_prefix(prefix: &str) -> String {
+    format!("{}*", literal(prefix))
 }
 
 /// Returns a glob pattern that matches only `text`, by escaping characters such as `*`.
@@ -97,6 +102,50 @@ pub(super) fn count(access: &Access, control: &mut Control) -> Result<u64, Targe
     Ok(keys)
 }
 
+/// Sends one SCAN, and returns the next cursor and the names that match `pattern`.
+pub(super) fn scan_step(
+    master: &mut Control,
+    cursor: &str,
+    pattern: &str,
+) -> Result<(String, Vec<Vec<u8>>), TargetError> {
+    master.ask(&[
+        "SCAN",
+        cursor,
+        "MATCH",
+        pattern,
+        "COUNT",
+        &KEYS_A_STEP.to_string(),
+    ])
+}
+
+/// Whether a key of the workload is among the first `keys` that SCAN visits on any master. They are a random sample, because SCAN goes by
+/// the hashes of the names.
+pub(super) fn is_any_among_first(
+    access: &Access,
+    control: &mut Control,
+    clearing: &Clearing,
+    keys: u64,
+    interrupt: &StopFlag,
+) -> Result<bool, TargetError> {
+    let mut is_found = false;
+    on_masters(access, control, |master| {
+        let mut cursor = "0".to_owned();
+        for _ in 0..=keys / KEYS_A_STEP {
+            if interrupt.is_stopped() {
+                return Err(LoadError::Cancelled.into());
+            }
+            let (next, names) = scan_step(master, &cursor, &clearing.pattern)?;
+            is_found |= names.iter().any(|name| name != clearing.lease.as_bytes());
+            if is_found || next == "0" {
+                break;
+            }
+            cursor = next;
+        }
+        Ok(())
+    })?;
+    Ok(is_found)
+}
+
 /// Deletes the keys of a run, found with SCAN, from a server or from every master in a cluster.
 pub(super) fn remove(
     access: &Access,
@@ -126,7 +175,14 @@ fn remove_from(
             return Err(LoadError::Cancelled.into());
         }
         let pattern = &clearing.pattern;
-        let scan = ["SCAN", &cursor, "MATCH", pattern, "COUNT", KEYS_A_STEP];
+        let scan = [
+            "SCAN",
+            &cursor,
+            "MATCH",
+            pattern,
+            "COUNT",
+            &KEYS_A_STEP.to_string(),
+        ];
         let mut keys: ScannedKeys = master.ask(&scan)?;
         let next = std::mem::take(&mut keys.cursor);
         master.remove(keys, clearing.lease.as_bytes(), is_cluster)?;

@@ -31,7 +31,7 @@ pub fn topology(
     timeouts: &Timeouts,
     interrupt: &StopFlag,
 ) -> Result<Topology, TargetError> {
-    let (access, mut control, _) = external::reach(endpoint, timeouts, interrupt)?;
+    let (access, mut control, _) = external::reach_unnamed(endpoint, timeouts, interrupt)?;
     let info = control.info()?;
     if [info.text("redis_mode"), info.text("server_mode")].contains(&"sentinel") {
         let names = sentinel::monitored(&info);

@@ -6,6 +6,7 @@ use super::admin_connection::Control;
 use super::error::TargetError;
 use super::{RunningTarget, delete_keys, external};
 use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{LoadError, StopFlag};
 use cachebench_model::plan::{KeySearch, Plan, Target};
 
@@ -26,6 +27,19 @@ impl RunningTarget {
         external::check_module_commands(&mut self.control, endpoint, plan)?;
         external::check_maxclients(&mut self.control, endpoint, plan.max_clients())
     }
+
+    /// Returns the servers among which the keys are divided.
+    pub(super) fn masters(&self) -> Result<Vec<Peer>, TargetError> {
+        if self.access.is_cluster() {
+            return delete_keys::masters(&self.access);
+        }
+        Ok(self
+            .access
+            .nodes()
+            .into_iter()
+            .map(|node| node.peer)
+            .collect())
+    }
 }
 
 #[easy_ext::ext(ExistingKeysExt)]
@@ -38,16 +52,7 @@ pub impl RunningTarget {
         interrupt: &StopFlag,
     ) -> Result<Vec<Vec<u8>>, TargetError> {
         let mut scans = Vec::new();
-        let masters = match self.access.is_cluster() {
-            true => delete_keys::masters(&self.access)?,
-            false => self
-                .access
-                .nodes()
-                .into_iter()
-                .map(|node| node.peer)
-                .collect(),
-        };
-        for peer in masters {
+        for peer in self.masters()? {
             scans.push((Control::open(&self.access.at(peer))?, "0".to_owned()));
         }
         let mut names = BTreeSet::new();

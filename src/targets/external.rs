@@ -348,6 +348,20 @@ pub(super) fn reach(
     Err(failure.unwrap_or_else(|| unknown_host(host, std::io::ErrorKind::NotFound.into())))
 }
 
+/// Like [`reach`], for a first look at a server that may be full. The first CLIENT SETNAME makes Redis allocate a latency histogram, for
+/// which it would evict keys even if the run is refused.
+pub(super) fn reach_unnamed(
+    endpoint: &Endpoint,
+    timeouts: &Timeouts,
+    interrupt: &StopFlag,
+) -> Result<(Access, Control, Option<Layout>), TargetError> {
+    let unnamed = Endpoint {
+        client_name: String::new(),
+        ..endpoint.clone()
+    };
+    reach(&unnamed, timeouts, interrupt)
+}
+
 /// Returns the addresses of a host name, or one empty entry for any other `peer`.
 fn resolve(peer: &Peer) -> Result<Vec<Option<SocketAddr>>, TargetError> {
     let Peer::Named { host, port } = peer else {

@@ -3,19 +3,19 @@
 
 use super::admin_connection::{Control, Info, at_once};
 use super::error::TargetError;
+use super::guard::readers_max;
 use super::memcached::slabs;
+use super::memory_limit::{free_bytes, limit, usable_limit};
 use super::other_keys::{self, Own};
-use super::{RunningTarget, external, hidden_figures, lease};
+use super::replica_room::ReplicaRoom;
+use super::{RunningTarget, external, lease};
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::allowance::Slabs;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::PolicyKind;
-use cachebench_model::plan::memcached_options::PAGE_BYTES;
 use cachebench_model::plan::{Endpoint, Plan, Timeouts};
-
-/// Dragonfly in cache mode keeps this part of its limit free, as a divisor: its `eviction_memory_budget_threshold` is 0.1 by default.
-const KEPT_FREE_IN_CACHE_MODE: u64 = 10;
+use cachebench_workload::permission::may_store;
 
 /// The free memory of an external server, and the number of keys on it that cachebench has not written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,6 +128,8 @@ pub struct Shared {
 pub struct Memory {
     pub limit: u64,
     pub free: u64,
+    /// The most clients with which a run may read, once the server is full.
+    pub readers_max: u64,
     /// The free pages and chunks of a memcached.
     pub slabs: Option<Slabs>,
 }
@@ -147,8 +149,8 @@ impl Sharing {
         endpoint: &Endpoint,
         interrupt: &StopFlag,
     ) -> Result<Self, TargetError> {
-        let (access, _, _) = external::reach(endpoint, &plan.timeouts, interrupt)?;
-        Self::look(&access, &Own::of(plan, endpoint))
+        let (access, _, _) = external::reach_unnamed(endpoint, &plan.timeouts, interrupt)?;
+        Self::look(&access, &Own::of(plan, endpoint), may_store(plan))
     }
 
     /// Like [`Self::before_run`], for a server that is prepared.
@@ -157,7 +159,7 @@ impl Sharing {
         endpoint: &Endpoint,
         server: &RunningTarget,
     ) -> Result<Self, TargetError> {
-        Self::look(&server.access, &Own::of(plan, endpoint))
+        Self::look(&server.access, &Own::of(plan, endpoint), may_store(plan))
     }
 
     /// Whether the keys that were counted may be those of a killed run of `plan`. Without SCAN, that shows only when they are deleted.
@@ -169,13 +171,14 @@ impl Sharing {
         };
         let are_counted = self.shared.iter().all(|node| node.others.is_some());
         are_counted
-            && lease::exists(plan, &self.access)
             && self.access.nodes().iter().any(lacks_scan)
+            && lease::exists(plan, &self.access)
     }
 
-    pub(super) fn look(access: &Access, own: &Own) -> Result<Self, TargetError> {
+    /// If the run `writes`, the limits of replicas count too.
+    pub(super) fn look(access: &Access, own: &Own, writes: bool) -> Result<Self, TargetError> {
         let (mut shared, mut masters) = (Vec::new(), 0);
-        for found in at_once(&access.nodes(), |node| look_at(node, own)) {
+        for found in at_once(&access.nodes(), |node| look_at(node, own, writes)) {
             match found {
                 Ok(None) => {}
                 Ok(Some(master)) => {
@@ -208,13 +211,16 @@ impl Sharing {
 }
 
 /// Returns `None` for a replica, and for a server without a memory limit.
-fn look_at(node: &Access, own: &Own) -> Result<Option<Shared>, TargetError> {
+fn look_at(node: &Access, own: &Own, writes: bool) -> Result<Option<Shared>, TargetError> {
     let mut control = Control::open(node)?;
     let info = control.info()?;
     if info.text("role") == "slave" {
         return Ok(None);
     }
-    let limit = limit(&mut control, &info)?;
+    let mut limit = limit(&mut control, &info)?;
+    if limit == Some(0) && writes && info.keys() > 0 {
+        limit = Some(ReplicaRoom::read(node, &info).limit_of_master(&info));
+    }
     if limit == Some(0) {
         return Ok(None);
     }
@@ -224,6 +230,7 @@ fn look_at(node: &Access, own: &Own) -> Result<Option<Shared>, TargetError> {
     let memory = limit.filter(|_| is_told).map(|limit| Memory {
         limit,
         free: free_bytes(&info, limit),
+        readers_max: readers_max(&info, limit),
         slabs,
     });
     Ok(Some(Shared {
@@ -237,56 +244,6 @@ fn look_at(node: &Access, own: &Own) -> Result<Option<Shared>, TargetError> {
     }))
 }
 
-/// Returns how much of `limit` a server with this `info` can still fill before it evicts.
-pub(super) fn free_bytes(info: &Info, limit: u64) -> u64 {
-    if let Some(slabs) = slabs::free(info) {
-        let chunks = slabs
-            .classes
-            .iter()
-            .map(|one| one.free_chunks * one.chunk_bytes);
-        return slabs.free_pages * PAGE_BYTES + chunks.sum::<u64>();
-    }
-    let (usable, used) = (usable_limit(info, limit), info.count("used_memory"));
-    // Azure and Dragonfly, which both evict early, document that the resident memory must stay below their threshold too.
-    let taken = match usable < limit {
-        true => used.max(info.count("used_memory_rss")),
-        false => used,
-    };
-    usable.saturating_sub(taken)
-}
-
-/// Returns the memory at which a server with this `info` and the `maxmemory` of `limit` begins to evict keys or to reject writes.
-pub fn usable_limit(info: &Info, limit: u64) -> u64 {
-    let kept_free =
-        match info.text("cache_mode") == "cache" || info.text("maxmemory_policy") == "eviction" {
-            true => limit / KEPT_FREE_IN_CACHE_MODE,
-            false => 0,
-        };
-    (limit - kept_free).saturating_sub(hidden_figures::reserved_bytes(info))
-}
-
-/// Returns the server's `maxmemory` in bytes: 0 if there is no limit, `None` if that is unknown.
-///
-/// Hosted services and proxies may show 0 for a limit that they enforce elsewhere. So a 0 counts only where nothing points to
-/// evictions: CONFIG GET confirms it and no key was evicted, or the policy evicts nothing.
-pub(super) fn limit(control: &mut Control, info: &Info) -> Result<Option<u64>, TargetError> {
-    let shown = info.text("maxmemory").parse::<u64>().ok();
-    if shown.is_some_and(|bytes| bytes > 0) {
-        return Ok(shown);
-    }
-    let has_evicted = info.count("evicted_keys") > 0;
-    let never_evicts = PolicyKind::of(info.text("maxmemory_policy")).evicts_nothing();
-    match control.configuration("maxmemory") {
-        Ok(told) => {
-            let limit = told.get("maxmemory").and_then(|text| text.parse().ok());
-            Ok(limit.filter(|bytes| *bytes > 0 || !has_evicted || never_evicts))
-        }
-        // Many owners turn CONFIG off on servers that have no limit.
-        Err(TargetError::Command { .. }) => Ok(shown.filter(|_| never_evicts && !has_evicted)),
-        Err(error) => Err(error),
-    }
-}
-
 /// Returns the eviction policy, or `None` if the server does not tell it to this user.
 fn policy(control: &mut Control, info: &Info) -> Result<Option<String>, TargetError> {
     if info.has_field("maxmemory_policy") {
@@ -296,33 +253,5 @@ fn policy(control: &mut Control, info: &Info) -> Result<Option<String>, TargetEr
         Ok(mut told) => Ok(told.remove("maxmemory-policy")),
         Err(TargetError::Command { .. }) => Ok(None),
         Err(error) => Err(error),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn free(fields: &str) -> u64 {
-        free_bytes(&Info::parse(&fields.replace(' ', "\n")), 1000)
-    }
-
-    #[test]
-    fn dragonfly_in_cache_mode_is_full_at_nine_tenths() {
-        assert_eq!(free("used_memory:840 cache_mode:cache"), 60);
-        assert_eq!(free("used_memory:950 maxmemory_policy:eviction"), 0);
-        assert_eq!(
-            free("used_memory:840 cache_mode:store maxmemory_policy:noeviction"),
-            160
-        );
-    }
-
-    #[test]
-    fn resident_memory_counts_only_where_the_server_evicts_by_it() {
-        let used = "used_memory:500 used_memory_rss:700";
-        let azure = "maxmemory_reservation:100 maxfragmentationmemory_reservation:100";
-        assert_eq!(free(used), 500);
-        assert_eq!(free(&format!("{used} {azure}")), 100);
-        assert_eq!(free(&format!("{used} cache_mode:cache")), 200);
     }
 }

@@ -9,22 +9,16 @@ use std::time::Duration;
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use super::{RunningTarget, free_memory, replication};
-use crate::ControlExt as _;
-use cachebench_loadgen::allowance::{Allowance, Shortage};
+use super::replica_room::ReplicaRoom;
+use super::{RunningTarget, memory_limit};
+use cachebench_loadgen::allowance::{Allowance, Free, Shortage};
 use cachebench_loadgen::server_address::Peer;
-use cachebench_loadgen::{
-    Access, AccessExt, Allowances, LoadError, StopFlag, ask_for_sizes, enforce,
-};
-use cachebench_model::stats::format;
+use cachebench_loadgen::{Access, AccessExt, Allowances, StopFlag, enforce};
 use cachebench_support::threads::locked;
-pub use grant::{ADMINISTRATION_BYTES, Demand, readers_max};
+pub(super) use grant::readers_max;
+pub use grant::{ADMINISTRATION_BYTES, Demand, FULL_BYTES};
 use grant::{First, granted};
 
-/// The time limit for a replica, whose announced address may not be reachable from here.
-const REPLICA_REPLY: Duration = Duration::from_secs(1);
-/// Asking for the sizes of this many keys takes a few seconds.
-const MEASURED_MAX: usize = 1_000_000;
 /// What has happened on the watched nodes so far.
 #[derive(Debug, Clone, Default)]
 pub struct Watched {
@@ -51,7 +45,7 @@ struct Nodes {
     demand: Demand,
     stop: StopFlag,
     /// Those that the load has connected to. A failover or a new master can add some.
-    watched: Mutex<Vec<Arc<Node>>>,
+    watched: Arc<Mutex<Vec<Arc<Node>>>>,
 }
 
 struct Node {
@@ -65,7 +59,7 @@ struct Node {
 /// Reads the figures of one node.
 struct Gauge {
     access: Access,
-    /// Whether the run writes, and follows a failover. A replica that is promoted evicts what is above its own limit.
+    /// Whether the run writes, so that it fills the replicas too.
     minds_replicas: bool,
     /// The replicas whose free memory is unknown, each with the reason.
     left_out: Vec<(Peer, &'static str)>,
@@ -84,7 +78,7 @@ pub impl RunningTarget {
             access: self.access.clone(),
             demand,
             stop: stop.clone(),
-            watched: Mutex::default(),
+            watched: Arc::default(),
         });
         enforce(Arc::downgrade(&nodes) as Weak<dyn Allowances>);
         self.guard = Some(Guard {
@@ -92,33 +86,6 @@ pub impl RunningTarget {
             questions: 0,
             unmeasured: Vec::new(),
         });
-    }
-
-    /// Asks for the sizes of keys that the run may read without having written them, so that the allowances know them.
-    fn measure_keys(&mut self, mut names: impl Iterator<Item = Vec<u8>>, stop: &StopFlag) {
-        let asked = ask_for_sizes(
-            &self.access,
-            names.by_ref().take(MEASURED_MAX),
-            self.limits.reply,
-            stop,
-        );
-        match asked {
-            Err(LoadError::KeyCommand(_)) => self.note_unmeasured(
-                "the server refuses MEMORY USAGE (in an ACL, allow +memory|usage)".to_owned(),
-            ),
-            Err(error) if !stop.is_stopped() => {
-                self.note_unmeasured(format!("MEMORY USAGE failed ({error})"))
-            }
-            Ok(()) if names.next().is_some() => {
-                let measured = format::count(MEASURED_MAX as u64);
-                self.note_unmeasured(format!("it measures only the first {measured} keys"));
-            }
-            Ok(()) | Err(_) => {}
-        }
-        let questions = self.watched().unwrap_or_default().requests;
-        self.guard
-            .iter_mut()
-            .for_each(|guard| guard.questions += questions);
     }
 
     /// Notes `why` the run may read keys of unknown size.
@@ -153,15 +120,13 @@ pub impl RunningTarget {
                     name.to_uppercase().replace('|', " ")
                 )),
             }));
-            if guard.nodes.demand.stores {
-                warnings.extend(locked(&node.gauge).left_out.iter().map(|(replica, why)| {
+            warnings.extend(locked(&node.gauge).left_out.iter().map(|(replica, why)| {
                     format!(
                         "the free memory of the replica {replica} was not checked, because {why}. If it has less than {}, a failover \
                          during a run can evict other applications' keys; make sure that both have the same `maxmemory`",
                         node.peer
                     )
                 }));
-            }
         }
         warnings
     }
@@ -195,6 +160,15 @@ pub impl RunningTarget {
 }
 
 impl Guard {
+    /// Notes that all requests so far have only asked for the sizes of keys.
+    pub(super) fn end_questions(&mut self) {
+        self.questions = self
+            .nodes()
+            .iter()
+            .map(|node| node.allowance.usage().requests)
+            .sum();
+    }
+
     fn nodes(&self) -> Vec<Arc<Node>> {
         locked(&self.nodes.watched).clone()
     }
@@ -226,16 +200,18 @@ impl Allowances for Nodes {
         let node = Arc::new(Node {
             peer: peer.clone(),
             allowance: Arc::new(Allowance::new(self.demand.knows_values, &self.stop)),
-            gauge: Mutex::new(Gauge::of(
-                access,
-                self.access.cluster.is_some() && self.demand.stores,
-            )),
+            gauge: Mutex::new(Gauge::of(access, self.demand.stores)),
             free_at_start: Mutex::default(),
         });
         // Each node has a thread, so that one that hangs does not delay the others.
         let (own, demand) = (Arc::clone(&node), self.demand);
+        // A cluster passes each message on to all its nodes.
+        let mut receivers = Arc::default();
+        if demand.publishes && self.access.is_cluster() {
+            receivers = Arc::clone(&self.watched);
+        }
         let thread = thread::Builder::new().name("guard".to_owned());
-        if thread.spawn(move || own.watch(demand)).is_err() {
+        if thread.spawn(move || own.watch(demand, &receivers)).is_err() {
             // Without figures, no request is sent, and the phase fails by its time limit.
             node.allowance.renew(|| None);
         }
@@ -245,17 +221,44 @@ impl Allowances for Nodes {
 }
 
 impl Node {
-    fn watch(&self, demand: Demand) {
+    /// `receivers` are the nodes that get the messages which are published on this one.
+    fn watch(&self, demand: Demand, receivers: &Mutex<Vec<Arc<Self>>>) {
         loop {
             self.allowance.renew(|| {
-                let (info, first) = locked(&self.gauge).read().ok()?;
-                *locked(&self.free_at_start) = first.free;
-                granted(&info, first, demand, self.allowance.usage().client_bytes)
+                let mut free = self.read_free(demand)?;
+                let receivers = locked(receivers).clone();
+                self.limit_to_receivers(&mut free, &receivers, demand);
+                Some(free)
             });
             if !self.allowance.wait() {
                 return;
             }
         }
+    }
+
+    fn read_free(&self, demand: Demand) -> Option<Free> {
+        let (info, first) = locked(&self.gauge).read().ok()?;
+        *locked(&self.free_at_start) = first.free;
+        granted(&info, first, demand, self.allowance.usage())
+    }
+
+    /// Reduces `free`, so that the messages that all nodes admit together fit into each of the `receivers`.
+    fn limit_to_receivers(&self, free: &mut Free, receivers: &[Arc<Self>], demand: Demand) {
+        let Free::Bytes { bytes, reach, .. } = free else {
+            return;
+        };
+        for other in receivers.iter().filter(|other| other.peer != self.peer) {
+            if let Some(Free::Bytes {
+                bytes: other_bytes,
+                reach: other_reach,
+                ..
+            }) = other.read_free(demand)
+            {
+                *bytes = other_bytes.min(*bytes);
+                reach.subscribers = reach.subscribers.max(other_reach.subscribers);
+            }
+        }
+        *bytes /= receivers.len().max(1) as u64;
     }
 }
 
@@ -272,43 +275,18 @@ impl Gauge {
         }
     }
 
-    /// Returns the least free memory of the replicas of the node with this `info`, and notes those that it leaves out.
-    fn free_on_replicas(&mut self, info: &Info) -> Option<u64> {
-        let (online, mut least) = (replication::replicas(info), None);
-        for peer in replication::replicas_in(info, |_| true) {
-            let free = match (self.minds_replicas, online.contains(&peer)) {
-                (false, _) => Err("the run connects only to its master"),
-                (true, false) => Err("it is still synchronizing"),
-                (true, true) => self.free_on(&peer),
-            };
-            match free {
-                Ok(free) => least = least.into_iter().chain(free).min(),
-                Err(why) => self.left_out.push((peer, why)),
-            }
+    fn read_first(&mut self, control: &mut Control, info: &Info) -> Result<First, TargetError> {
+        let mut replicas = ReplicaRoom::default();
+        if self.minds_replicas {
+            replicas = ReplicaRoom::read(&self.access, info);
         }
-        least
-    }
-
-    /// Returns the free memory of `replica`, none if it has no limit, or the reason why that is unknown.
-    fn free_on(&self, replica: &Peer) -> Result<Option<u64>, &'static str> {
-        let access = Access {
-            peer: replica.clone(),
-            timeout: REPLICA_REPLY,
-            ..self.access.clone()
+        // A node that hides its limit has no keys of others, or the run would have been refused.
+        let limit = match memory_limit::limit(control, info)? {
+            None | Some(0) => replicas.limit_of_master(info),
+            Some(limit) => limit,
         };
-        let read = || {
-            let mut control = Control::open(&access)?.with_reply_limit(REPLICA_REPLY);
-            let info = control.info()?;
-            Ok::<_, TargetError>((free_memory::limit(&mut control, &info)?, info))
-        };
-        match read() {
-            Ok((Some(0), _)) => Ok(None),
-            Ok((Some(limit), info)) if info.has_field("used_memory") => {
-                Ok(Some(free_memory::free_bytes(&info, limit)))
-            }
-            Ok(_) => Err("it does not report its memory or its limit"),
-            Err(_) => Err("it did not answer INFO within a second"),
-        }
+        self.left_out = replicas.left_out;
+        Ok(First::of(info, limit, replicas.free_bytes))
     }
 
     fn read(&mut self) -> Result<(Info, First), TargetError> {
@@ -323,11 +301,7 @@ impl Gauge {
                 self.evicted_since_start += evictions.saturating_sub(self.evictions);
                 first
             }
-            None => {
-                // A node that hides its limit has no keys of others, or the run would have been refused.
-                let limit = free_memory::limit(&mut control, &info)?.unwrap_or(0);
-                First::of(&info, limit, self.free_on_replicas(&info))
-            }
+            None => self.read_first(&mut control, &info)?,
         };
         (self.control, self.first, self.evictions) = (Some(control), Some(first), evictions);
         Ok((info, first))

@@ -25,12 +25,14 @@ pub(super) struct Held {
     pub(super) changes: Vec<(String, String)>,
     /// Which keys of this workload may be on the server.
     pub(super) keys: Keys,
+    /// Whether this run has searched for the keys of a killed run whose lease is gone.
+    pub(super) is_searched: bool,
     /// Whether the server stores the lease. A full server may have rejected it.
     pub(super) is_stored: bool,
     /// Whether another run has taken the lease.
     pub(super) is_lost: bool,
-    /// Whether this run may empty the database that contains the lease, so that a missing lease is no surprise.
-    pub(super) may_empty: bool,
+    /// Whether this run may empty the database that contains the lease, or has seen evictions, so that a missing lease is no surprise.
+    pub(super) may_vanish: bool,
     /// Whether another client has emptied the database that contains the lease.
     pub(super) is_emptied: bool,
 }

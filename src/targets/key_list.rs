@@ -16,7 +16,7 @@ const REMEMBERED_MAX: usize = 14_000_000;
 
 type List = dyn Fn(&mut dyn FnMut(&[u8]) -> ControlFlow<()>) + Send + Sync;
 
-/// A function that lists the names of all keys that a run may write. It may repeat names.
+/// A function that lists the names of all keys that a run may write, or read. It may repeat names.
 #[derive(Clone)]
 pub struct KeyList(Arc<List>);
 
@@ -33,6 +33,10 @@ impl KeyList {
         Self(Arc::new(list))
     }
 
+    pub(super) fn for_each(&self, tell: &mut dyn FnMut(&[u8]) -> ControlFlow<()>) {
+        (self.0)(tell);
+    }
+
     pub(super) fn delete(
         &self,
         access: &Access,
@@ -41,7 +45,7 @@ impl KeyList {
     ) -> Result<(), LoadError> {
         let (mut seen, hasher) = (HashSet::new(), RandomState::new());
         let (mut names, mut result) = (Vec::new(), Ok(()));
-        (self.0)(&mut |name| {
+        self.for_each(&mut |name| {
             let hash = hasher.hash_one(name);
             if !seen.contains(&hash) {
                 seen.extend((seen.len() < REMEMBERED_MAX).then_some(hash));

@@ -37,8 +37,9 @@ const RENEWALS_PER_CHECK: u64 = 10;
 /// If a renewal is delayed by more than this time, the run checks whether another run has taken the lease. This time is
 /// shorter than the time after which another run takes a lease that is not renewed.
 const TIMELY: Duration = Duration::from_secs(3);
-/// TTL in milliseconds that renews the lease on a full server, which accepts no new value.
-const FULL_MS: &str = "3600000";
+/// TTL in milliseconds that renews the lease on a full server, which accepts no new value. It is a year, so that the lease of a killed
+/// run lasts until the next run.
+const FULL_MS: &str = "31536000000";
 /// Maximum number of redirections that a command for the lease follows in a cluster.
 const REDIRECTIONS: u32 = 5;
 /// The end of a lease's first line if its run has ended but could not delete all of its keys.
@@ -65,6 +66,15 @@ pub(super) fn keys(access: &Access, key: &str) -> Keys {
 /// Records which keys of the workload with the lease `key` may be on the server from now on.
 pub(super) fn note_keys(access: &Access, key: &str, keys: Keys) {
     with(access, key, |one| one.keys = keys);
+}
+
+/// Whether the run has yet to search for the keys of a killed run, because it has found no lease `key`. Only the first call can say so.
+pub(super) fn begin_search(access: &Access, key: &str) -> bool {
+    let is_due = with(access, key, |one| {
+        let was_searched = std::mem::replace(&mut one.is_searched, true);
+        !was_searched && one.keys == Keys::Removed
+    });
+    is_due == Some(true)
 }
 
 /// Returns a message for the user if another run has taken the lease `key`.
@@ -98,6 +108,13 @@ pub(super) fn expect_emptying(access: &Access) {
         .iter_mut()
         .filter(|one| one.key != SETTINGS && one.is_at(access));
     there.for_each(|one| one.is_stored = false);
+}
+
+/// Records that the server evicts keys. A renewal that misses its lease then sends no INFO, whose reply could evict further keys.
+pub(super) fn expect_eviction(access: &Access) {
+    for one in held().iter_mut().filter(|one| one.is_at(access)) {
+        one.may_vanish = true;
+    }
 }
 
 /// Writes the leases in a database again after this process has emptied it.
@@ -339,9 +356,10 @@ impl Reservation {
             sign: lease.sign(),
             changes: Vec::new(),
             keys,
+            is_searched: false,
             is_stored,
             is_lost: false,
-            may_empty: flush::may_come_from_workload(plan),
+            may_vanish: flush::may_come_from_workload(plan),
             is_emptied: false,
         });
         let (stop, stopped) = mpsc::channel();
@@ -629,7 +647,7 @@ impl Lease {
                     one.at = self.at.clone();
                     let was_stored = one.is_stored;
                     one.is_stored = replaced != Replaced::Unwritten;
-                    was_stored && !one.may_empty && replaced != Replaced::Lease
+                    was_stored && !one.may_vanish && replaced != Replaced::Lease
                 });
                 if is_gone == Some(true) && self.must_have_been_flushed() {
                     with(&self.access, &key, |one| one.is_emptied = true);
@@ -775,9 +793,10 @@ mod tests {
             sign: format!("{}7", id()),
             changes: vec![(change.name.clone(), change.line())],
             keys: Keys::Ours,
+            is_searched: false,
             is_stored: true,
             is_lost: false,
-            may_empty: false,
+            may_vanish: false,
             is_emptied: false,
         };
         let new_master = Peer::Tcp(([127, 0, 0, 1], 2).into());

@@ -43,8 +43,10 @@ mod local_cluster;
 mod local_servers;
 mod local_socket;
 pub mod login;
+mod measure_keys;
 mod meeting_server;
 pub mod memcached;
+mod memory_limit;
 pub mod memory_overhead;
 mod missing_policies;
 mod move_slots;
@@ -56,6 +58,7 @@ mod rebalance;
 mod released;
 mod removals;
 mod replica_lag;
+mod replica_room;
 mod replicas;
 pub mod replication;
 mod restore_config;
@@ -101,10 +104,9 @@ pub use failover_watch::{Failover, FailoverWatch};
 pub use flush::FlushExt;
 pub use flush_warning::flush_warning;
 pub use free_memory::Room;
-pub use free_memory::usable_limit;
 pub use free_memory::{Shared, Sharing};
 pub use guard::output_buffer::BufferAllowance;
-pub use guard::{ADMINISTRATION_BYTES, Demand, readers_max};
+pub use guard::{ADMINISTRATION_BYTES, Demand, FULL_BYTES};
 pub use info_sampler::{Polled, Sampled};
 pub use info_sampler::{Watch, Watched};
 pub use key_events::{KeyEventsExt, ObservedSince};
@@ -113,7 +115,9 @@ pub use key_polls::KeyPolls;
 pub use lease::Reservation;
 pub use lease::reserve;
 pub use local_socket::LocalSocket;
+pub use measure_keys::{KeysToMeasure, MEASURED_MAX, MeasureExt};
 pub use meeting_server::LocalMeetingServer;
+pub use memory_limit::usable_limit;
 pub use missing_policies::{is_common_policy, missing_policies};
 pub use removals::Removals;
 pub use replica_lag::ReplicaLag;
@@ -200,6 +204,8 @@ pub struct RunningTarget {
     guard: Option<Guard>,
     /// Whether the run was refused before its first request, so that it deletes nothing.
     is_refused: bool,
+    /// Whether an external server had a memory limit, or hid it, when it was last asked.
+    may_have_limit: bool,
     /// The pages of a running memcached at the start.
     pages: Option<memcached::pages::Pages>,
     socket: Option<LocalSocket>,
@@ -363,6 +369,7 @@ impl RunningTarget {
             replica_set: ReplicaSet::default(),
             guard: None,
             is_refused: false,
+            may_have_limit: false,
             pages: None,
             socket: None,
             is_spawned: false,
@@ -480,7 +487,9 @@ impl RunningTarget {
     pub fn maxmemory(&mut self) -> Result<Option<u64>, TargetError> {
         let info = self.control.sampled_info()?;
         if matches!(self.kind, Kind::External(..)) {
-            return free_memory::limit(&mut self.control, &info);
+            let limit = memory_limit::limit(&mut self.control, &info)?;
+            self.may_have_limit = limit != Some(0);
+            return Ok(limit);
         }
         if info.has_field("maxmemory") {
             return Ok(Some(info.count("maxmemory")));
@@ -546,7 +555,7 @@ impl RunningTarget {
         match self.kind {
             Kind::External(..) => {
                 let own = given_up.map_or(Own::Nothing, Own::Database);
-                let room = Sharing::look(&self.access, &own)?.room();
+                let room = Sharing::look(&self.access, &own, false)?.room();
                 Ok(room.map(|room| self.shards.usable(room)))
             }
             Kind::Embedded(_) | Kind::Cluster(_) | Kind::Spawned(_) => Ok(None),
@@ -593,6 +602,9 @@ impl RunningTarget {
     /// Raises a memory limit set by this run before keys are looked up. Otherwise the buffers of the connection for the
     /// lookup could cause evictions. Returns whether all servers have room for them now.
     fn raise_limit_for_lookup(&mut self) -> Result<bool, TargetError> {
+        if self.has_limit_of_owner() {
+            return Ok(false);
+        }
         let is_ours = match &self.kind {
             Kind::Embedded(_) | Kind::Spawned(_) => true,
             Kind::Cluster(_) if self.access.is_cluster() => return Ok(false),

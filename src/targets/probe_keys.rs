@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::memcached::extstore::remove_dead_keys;
-use super::{Control, Kind, RunningTarget, TargetError};
+use super::{Control, Kind, MAXMEMORY, RunningTarget, TargetError, restore_config};
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
@@ -161,6 +161,15 @@ impl RunningTarget {
 
 #[easy_ext::ext(ProbeKeysExt)]
 pub impl RunningTarget {
+    /// Whether this is a single external server whose memory limit the run cannot raise for a lookup. Every long reply, such as that to
+    /// INFO, can then enlarge the buffer of its connection and evict keys.
+    fn has_limit_of_owner(&self) -> bool {
+        self.may_have_limit
+            && self.access.cluster.is_none()
+            && !self.access.wire().is_memcached()
+            && !restore_config::has_changed(&self.access, MAXMEMORY)
+    }
+
     /// Like [`Self::read_back`], for commands with these words.
     fn read_cells(
         &self,

@@ -1,7 +1,7 @@
 //! Reads what a server says about the keys that it has lost, so that a run can compare it with its own count.
 
 use super::admin_connection::at_once;
-use super::{Control, Info, KeyNumbers, Kind, RunningTarget, TargetError};
+use super::{Control, Info, KeyNumbers, Kind, RunningTarget, TargetError, lease};
 use cachebench_loadgen::memcached::STATS;
 use cachebench_loadgen::{Access, StopFlag, run_for_keys};
 use cachebench_model::server_counters::command_figure;
@@ -99,6 +99,13 @@ pub impl RunningTarget {
             .into_iter()
             .filter(|info| info.text("role") != "slave");
         Some(Removals::of(&masters.collect::<Vec<_>>()))
+    }
+
+    /// Returns the evictions of a single server since its start, once it is known to evict. The reply is short, so that its buffer costs no keys.
+    fn count_evictions(&mut self) -> Option<u64> {
+        lease::expect_eviction(&self.access);
+        let stats = self.control.ask::<String>(&["INFO", "stats"]).ok()?;
+        Some(Info::parse(&stats).count("evicted_keys"))
     }
 
     /// Returns how many of `keys` the server does not have.

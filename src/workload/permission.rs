@@ -166,7 +166,7 @@ pub fn add_prefix(prefix: &str, operation: &mut Operation) {
 
 /// The indices of the arguments that name other keys than those of the workload, such as `user:{key}`. The result is
 /// none if it is unknown which arguments are keys.
-fn other_keys(operation: &Operation) -> Option<Vec<usize>> {
+pub fn other_keys(operation: &Operation) -> Option<Vec<usize>> {
     let all = arguments(&operation.words);
     let list: Vec<_> = all.iter().map(|(_, argument)| *argument).collect();
     let command = Command::find(&list)?;

@@ -334,3 +334,32 @@ fn the_check_of_survivors_neither_polls_nor_evicts_on_a_full_server() {
         assert_eq!(server.calls("memory|usage"), 0, "{}", kind.name());
     }
 }
+
+/// The reply to INFO can enlarge the buffer of its connection, for which a full server evicts keys that no sample counts.
+#[test]
+fn the_lookup_of_survivors_follows_the_last_sample_at_once() {
+    let directives = "--maxmemory 100mb --slowlog-log-slower-than 0 --slowlog-max-len 100000";
+    let Some(server) = Server::start(Kind::Redis, &directives.split(' ').collect::<Vec<_>>())
+    else {
+        return;
+    };
+    let place = Place::with("keys: 20\nphases: [ flood ]");
+    output(
+        &place,
+        &format!("run workload.yaml --target {}", server.url()),
+    );
+    let log: Vec<(u64, u64, u64, Vec<Vec<u8>>, String, String)> = server.ask("SLOWLOG GET -1");
+    let commands = log
+        .iter()
+        .rev()
+        .map(|(_, _, _, words, client, _)| (words[0].as_slice(), client));
+    let mut last_info_client = None;
+    for (name, client) in commands.skip_while(|(name, _)| *name != b"SET") {
+        match name {
+            b"INFO" => last_info_client = Some(client),
+            b"EXISTS" => return assert_ne!(last_info_client.unwrap(), client),
+            _ => {}
+        }
+    }
+    panic!("no key was looked up");
+}

@@ -10,7 +10,7 @@ fn stored(server: &Server) -> u64 {
 }
 
 #[test]
-fn only_written_keys_are_deleted_and_the_keys_of_others_are_not_searched() {
+fn only_written_keys_are_deleted_and_only_a_sample_of_the_others_is_searched() {
     for (settings, written) in [
         ("operations: set, keys: uniform", 300),
         (
@@ -28,20 +28,21 @@ fn only_written_keys_are_deleted_and_the_keys_of_others_are_not_searched() {
         };
         let populate = redis::cmd("DEBUG")
             .arg("POPULATE")
-            .arg(20_000)
+            .arg(200_000)
             .exec(&mut server.connect());
         populate.expect("DEBUG POPULATE");
         let yaml =
             format!("{{ keys: {{ count: 1M }}, phases: [ mix: {{ count: 300, {settings} }} ] }}");
         run(&plan_with(&server, &yaml, "w.yaml", &[]), |_| ()).expect("a recording");
-        assert_eq!(stored(&server), 20_000, "{settings}");
+        assert_eq!(stored(&server), 200_000, "{settings}");
         // One more DEL removes the lease.
         let deleted = server.calls("del");
         assert!(
             (2..=written + 1).contains(&deleted),
             "{settings}: {deleted}"
         );
-        assert_eq!(server.calls("scan"), 0, "{settings}");
+        // The search for keys of a killed run ends after 100,000 keys, and as many as the run writes.
+        assert_eq!(server.calls("scan"), 101, "{settings}");
     }
 }
 
@@ -57,4 +58,18 @@ fn keys_of_an_earlier_run_without_a_lease_cause_no_hits() {
     let recording = run(&plan_with(&server, yaml, "w.yaml", &[]), |_| ()).expect("a recording");
     assert_eq!(crate::phases(&recording)[0].hits, 0);
     assert_eq!((stored(&server), server.calls("del")), (0, 2));
+}
+
+#[test]
+fn keys_of_a_killed_run_without_a_lease_are_deleted_from_a_large_server() {
+    for when in ["always", "after"] {
+        let Some(server) = redis(&["--enable-debug-command", "yes"]) else {
+            return;
+        };
+        server.ask::<()>("DEBUG POPULATE 300000");
+        server.ask::<()>("DEBUG POPULATE 200 cachebench:w:left");
+        let yaml = format!("{{ keys: 10, clean_up: {when}, phases: [ save ] }}");
+        run(&plan_with(&server, &yaml, "w.yaml", &[]), |_| ()).expect("a recording");
+        assert_eq!(stored(&server), 300_000, "{when}");
+    }
 }

@@ -5,7 +5,9 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::Reach;
 use super::key_sizes::{Key, KeySizes, Size};
+use super::measured::MeasuredSizes;
 use super::request::{Change, ELEMENT_BYTES, Request};
 use cachebench_model::command_table::{Flag, Returns};
 
@@ -29,6 +31,10 @@ const NEW_VALUE_BYTES: u64 = 8 << 10;
 const CONVERSION_BYTES: u64 = 64 << 10;
 /// A string doubles its room when it grows, by up to this size.
 const DOUBLED_BYTES_MAX: u64 = 1 << 20;
+/// The room that the name of a key is assumed to take in a reply.
+const NAME_BYTES: u64 = 64;
+/// Lists and streams keep numbers and the names of fields so compactly that a reply can be this many times as large as its key.
+const UNPACKING: u64 = 4;
 /// No server has so much memory, and sums of such amounts do not overflow.
 const BYTES_MAX: u64 = 1 << 44;
 /// The number of requests whose last reply is remembered.
@@ -44,8 +50,13 @@ pub fn clients_within(bytes: u64) -> u64 {
 pub(super) enum Question {
     /// The hash of a request, and what had been added to its keys when it was sent.
     Known { request: u64, added: u64 },
-    /// Nothing that the run has written bounds the reply to this command, which asks for so many keys or elements.
-    Unknown { command: &'static str, items: u64 },
+    /// Nothing that the run has written bounds the reply to this command, which asks for so many keys or elements. `request` is its
+    /// hash, if it reads large keys.
+    Unknown {
+        command: &'static str,
+        items: u64,
+        request: Option<u64>,
+    },
     /// The reply is the size of this key.
     Size(Key),
 }
@@ -132,6 +143,8 @@ impl Guess {
 pub(super) struct ByteCosts {
     pub(super) knows_values: bool,
     pub(super) sizes: KeySizes,
+    measured: MeasuredSizes,
+    pub(super) reach: Reach,
     largest_element: u64,
     /// The hash of a request, the length of its last reply, and what had been added to its keys at that time. The bound of a key that is
     /// overwritten or trimmed grows forever, but a reply grows only by what was added since the last one.
@@ -194,18 +207,39 @@ impl ByteCosts {
 
     pub(super) fn observe(&mut self, observed: &Observed) {
         match observed.question {
-            Question::Size(key) => self.sizes.replace(|| key, observed.bytes),
-            Question::Unknown { command, items } => {
+            Question::Size(key) => {
+                self.sizes.replace(|| key, observed.bytes);
+                self.measured.note(key, observed.bytes);
+            }
+            Question::Unknown {
+                command,
+                items,
+                request,
+            } => {
                 let mut guess = self.unknown_reply(command);
                 guess.observe(observed.bytes.div_ceil(items));
                 self.unknown_replies.retain(|(known, _)| *known != command);
                 self.unknown_replies.push((command, guess));
+                if let Some(request) = request {
+                    self.remember(request, observed.bytes, 0);
+                }
             }
-            Question::Known { request, added } => {
-                self.replies.resize(REMEMBERED, (0, 0, 0));
-                self.replies[request as usize % REMEMBERED] = (request, observed.bytes, added);
-            }
+            Question::Known { request, added } => self.remember(request, observed.bytes, added),
         }
+    }
+
+    fn remember(&mut self, request: u64, reply_bytes: u64, added: u64) {
+        self.replies.resize(REMEMBERED, (0, 0, 0));
+        self.replies[request as usize % REMEMBERED] = (request, reply_bytes, added);
+    }
+
+    /// Returns the length of the last reply to the request with this hash, and what had been added to its keys at that time.
+    fn last_reply(&self, request: u64) -> Option<(u64, u64)> {
+        let &(hash, reply_bytes, added) = self.replies.get(request as usize % REMEMBERED)?;
+        if hash != request {
+            return None;
+        }
+        Some((reply_bytes, added))
     }
 
     fn unknown_reply(&self, command: &str) -> Guess {
@@ -227,7 +261,8 @@ impl ByteCosts {
             Change::Replaces if length > 2 * BLOCK_BYTES => cost.caution = allocated(length),
             Change::Nothing | Change::Replaces | Change::Alters => {}
             Change::Publishes => {
-                let delivered = allocated(length.saturating_mul(self.subscribers));
+                let receivers = self.subscribers.max(self.reach.subscribers);
+                let delivered = allocated(length.saturating_mul(receivers));
                 cost.store(delivered, delivered + BLOCK_BYTES * self.subscribers);
             }
             Change::Adds { key, end, .. } => {
@@ -280,14 +315,10 @@ impl ByteCosts {
             Returns::Value | Returns::Unknown => None,
         };
         if returns == Returns::Unknown || !self.knows_values {
-            let (command, items) = (
-                request.name(),
-                elements.unwrap_or_else(|| request.keys()).max(1),
-            );
-            let Guess { largest, bytes } = self.unknown_reply(command);
             let whole = if elements.is_none() { size.whole } else { 0 };
-            cost.reply(largest, bytes.saturating_mul(items).max(whole));
-            return (cost, Some(Question::Unknown { command, items }));
+            let items = elements.unwrap_or_else(|| request.keys()).max(1);
+            let question = self.add_unknown_reply(&mut cost, request, items, whole);
+            return (cost, Some(question));
         }
         if let (Returns::Elements | Returns::Sample, Some(elements)) = (returns, elements) {
             // The same element can be in the reply many times.
@@ -301,10 +332,9 @@ impl ByteCosts {
             most = most.min(elements.saturating_mul(self.largest_element + ELEMENT_BYTES));
         } else if size.added > BLOCK_BYTES {
             let hash = xxh3_64(request.bytes);
-            let last = self.replies.get(hash as usize % REMEMBERED);
-            if let Some((_, reply, then)) = last.filter(|last| last.0 == hash) {
-                let since = size.added.saturating_sub(*then);
-                most = most.min(size.whole.max(*reply) + since);
+            if let Some((reply, then)) = self.last_reply(hash) {
+                let since = size.added.saturating_sub(then);
+                most = most.min(size.whole.max(reply) + since);
             }
             question = Some(Question::Known {
                 request: hash,
@@ -316,6 +346,46 @@ impl ByteCosts {
             most,
         );
         (cost, question)
+    }
+
+    /// Adds to `cost` a reply with so many `items` that the writes of the run do not bound. It may have `whole_bytes` of whole values.
+    fn add_unknown_reply(
+        &self,
+        cost: &mut Cost,
+        request: &Request<'_>,
+        items: u64,
+        whole_bytes: u64,
+    ) -> Question {
+        let command = request.name();
+        let mut large_bytes = match command {
+            "keys" => self.reach.keys.saturating_mul(NAME_BYTES),
+            "lrange" | "xrange" | "xrevrange" | "xread" | "xreadgroup"
+                if request.range().is_none() =>
+            {
+                self.measured.large_bytes(request).saturating_mul(UNPACKING)
+            }
+            _ => self.measured.large_bytes(request),
+        };
+        // One field or a short range can be nearly all of a key. Only the reply to the same request proves that it is less.
+        let mut hash = None;
+        if large_bytes > 0 {
+            hash = Some(xxh3_64(request.bytes));
+        }
+        if let Some((reply_bytes, _)) = hash.and_then(|hash| self.last_reply(hash)) {
+            large_bytes = reply_bytes;
+        }
+        let measured_bytes = large_bytes.saturating_add(self.measured.small_bytes(request));
+        let guess = self.unknown_reply(command);
+        let guessed_bytes = guess.bytes.saturating_mul(items);
+        cost.reply(
+            guess.largest.max(large_bytes),
+            guessed_bytes.max(whole_bytes).max(measured_bytes),
+        );
+        Question::Unknown {
+            command,
+            items,
+            request: hash,
+        }
     }
 
     /// Returns the bound of the sizes of a request's keys together.

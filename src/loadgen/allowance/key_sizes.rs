@@ -38,7 +38,7 @@ struct Entry {
 }
 
 /// The hash of a key's name.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Key(u64);
 
 impl Key {

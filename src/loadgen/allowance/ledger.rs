@@ -129,6 +129,7 @@ impl Ledger {
         Usage {
             waited: self.usage.waited + current.unwrap_or_default(),
             guessed: self.bytes.guessed,
+            subscribers: self.bytes.subscribers,
             ..self.usage
         }
     }
@@ -142,7 +143,13 @@ impl Ledger {
                 self.spent[account] -= amount;
                 self.answered[account] -= amount;
             }
-            if let Free::Bytes { bytes, own_bytes } = free {
+            if let Free::Bytes {
+                bytes,
+                own_bytes,
+                reach,
+            } = free
+            {
+                self.bytes.reach = reach;
                 let is_settled = self.spent[UNBOUNDED] == 0;
                 self.bytes
                     .renew(bytes, own_bytes, seen[UNBOUNDED], is_settled);

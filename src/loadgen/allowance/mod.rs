@@ -12,6 +12,7 @@ mod bytes;
 mod connection;
 mod key_sizes;
 mod ledger;
+mod measured;
 mod request;
 mod slabs;
 #[cfg(test)]
@@ -39,9 +40,19 @@ pub enum Free {
         bytes: u64,
         /// What the keys of the run take at most.
         own_bytes: u64,
+        reach: Reach,
     },
     /// memcached counts only items, in chunks of fixed sizes.
     Slabs(Slabs),
+}
+
+/// How much a single request can reach on a node without naming it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Reach {
+    /// The keys that KEYS can list.
+    pub keys: u64,
+    /// The clients that can get a copy of a published message, including those of other applications.
+    pub subscribers: u64,
 }
 
 /// Why a run had to stop.
@@ -70,6 +81,8 @@ pub struct Usage {
     pub requests: u64,
     /// What the open connections can keep between their requests.
     pub client_bytes: u64,
+    /// The open connections that have subscribed to channels.
+    pub subscribers: u64,
     /// For how long requests have been waiting for the allowance.
     pub waited: Duration,
     /// The first command whose cost could only be guessed. The name is empty for the command of a module.

@@ -7,7 +7,7 @@ use super::batch::{Batch, Client};
 use super::bytes::{ByteCosts, Observed};
 use super::ledger::{Debts, Ledger};
 use super::request::{Places, Request};
-use super::{Free, Shortage, SlabClass, Slabs, Stranding};
+use super::{Free, Reach, Shortage, SlabClass, Slabs, Stranding};
 use cachebench_traffic::phase::encode::append_command;
 
 fn encoded(lines: &[&str]) -> Vec<u8> {
@@ -26,8 +26,11 @@ fn set(bytes: usize) -> Vec<u8> {
 }
 
 fn bytes(bytes: u64) -> Option<Free> {
-    let own_bytes = 0;
-    Some(Free::Bytes { bytes, own_bytes })
+    Some(Free::Bytes {
+        bytes,
+        own_bytes: 0,
+        reach: Reach::default(),
+    })
 }
 
 fn renew(ledger: &mut Ledger, free: Option<Free>, later: Duration) {
@@ -63,6 +66,7 @@ fn the_growth_by_a_script_counts_although_the_server_shows_it_before_the_reply_i
         Some(Free::Bytes {
             bytes: 8_000_000 - scripts * 100_000,
             own_bytes: scripts * 100_000,
+            reach: Reach::default(),
         })
     };
     renew(&mut ledger, after(0), Duration::ZERO);
@@ -101,6 +105,41 @@ fn a_closed_connection_counts_for_a_moment_and_a_silent_node_may_be_tried() {
     assert!(ledger.connect(&mut next, Waker::noop()));
     (0..2).for_each(|_| renew(&mut ledger, bytes(60_000), Duration::from_secs(1)));
     assert!(ledger.connect(&mut Debts::default(), Waker::noop()));
+}
+
+/// Sends `line` alone, and answers it with `reply_bytes`, or with that number if it asks for a size.
+fn exchange(ledger: &mut Ledger, debts: &mut Debts, line: &str, reply_bytes: u64) {
+    assert_eq!(admit(ledger, debts, &encoded(&[line]), 1), 1, "{line}");
+    let (number, question) = debts.questions.pop_front().unwrap();
+    ledger.settle(
+        debts,
+        number,
+        &[Observed {
+            question,
+            bytes: reply_bytes,
+        }],
+    );
+}
+
+#[test]
+fn a_part_of_a_large_key_counts_as_all_of_it_until_its_reply_is_known() {
+    let admitted = |line: &str| {
+        let (mut ledger, mut debts) = (Ledger::new(false), Debts::default());
+        renew(&mut ledger, bytes(1_000_000), Duration::ZERO);
+        exchange(&mut ledger, &mut debts, "MEMORY USAGE large", 300_000);
+        exchange(&mut ledger, &mut debts, "MEMORY USAGE huge", 2_000_000);
+        for _ in 0..30 {
+            exchange(&mut ledger, &mut debts, "HGET large title", 20);
+        }
+        admit(&mut ledger, &mut debts, &encoded(&[line]), 100)
+    };
+    assert_eq!(admitted("HGET large title"), 100);
+    assert_eq!(admitted("HGET large body"), 2);
+    assert_eq!(admitted("HGET huge title"), 0);
+    assert_eq!(admitted("GET huge"), 0);
+    assert_eq!(admitted("LRANGE large 0 9"), 1);
+    assert_eq!(admitted("LRANGE large 0 -1"), 0);
+    assert_eq!(admitted("MGET large large large"), 0);
 }
 
 #[test]

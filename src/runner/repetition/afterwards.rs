@@ -14,7 +14,7 @@ use cachebench_loadgen::durability::lost_writes;
 use cachebench_loadgen::durability::possible::Circumstances;
 use cachebench_loadgen::journal::Journal;
 use cachebench_model::plan::{Client, CountingKey, Operation};
-use cachebench_targets::TargetError;
+use cachebench_targets::{Removals, RemovalsExt as _, TargetError};
 use cachebench_traffic::KeyNames;
 use cachebench_traffic::survival::score_with_expiry;
 
@@ -28,6 +28,20 @@ use cachebench_model::recording::warning::Warning;
 const TTL_ERROR: Duration = Duration::from_millis(100);
 /// memcached counts whole seconds, on a clock that it sets once in a second.
 const TTL_ERROR_OF_MEMCACHED: Duration = Duration::from_secs(2);
+
+/// Adds to the last sample the keys that a full server has evicted for the reply to that sample, because the lookup will miss them too.
+/// `before` has the server's counters from before the first phase.
+pub(super) fn count_last_evictions(state: &mut RepetitionState, before: Option<&Removals>) {
+    if let Some(before) = before
+        && let Some(last) = state.repetition.samples.last_mut()
+        && last.evicted_keys > 0
+        && let Some(evicted) = state.server.count_evictions()
+    {
+        last.evicted_keys = last
+            .evicted_keys
+            .max(evicted.saturating_sub(before.evicted));
+    }
+}
 
 impl Run<'_> {
     /// Looks up which keys survived, and adds that and the fates of the others to the recording.

@@ -1,19 +1,25 @@
 //! Computes from the figures of a node how much of its memory a run may use.
 
+use crate::InfoExt as _;
 use crate::admin_connection::Info;
 use crate::memcached::{extstore, slabs};
-use crate::{free_memory, product};
+use crate::{memory_limit, product};
 use cachebench_loadgen::allowance::{
-    Free, NEW_KEY_BYTES_MIN, SlabClass, Slabs, Stranding, clients_within,
+    Free, NEW_KEY_BYTES_MIN, Reach, SlabClass, Slabs, Stranding, Usage, clients_within,
 };
+use cachebench_model::PolicyKind;
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
 
 /// The part of the free memory that is left to other clients, as a divisor.
 const LEFT_TO_OTHERS: u64 = 10;
 /// For the connections that watch and clean up, and for the latency histogram of 24 KiB that each command gets at its first use.
 pub const ADMINISTRATION_BYTES: u64 = 320 << 10;
-/// A full cache evicts for every new client, also for one that only asks whether it is full. There, a run that stores nothing may take
-/// this much for its connections and replies, or a hundredth of the limit.
+/// A server with less free memory counts as full. Preparing a run takes half of it, and the rest is kept for watching and cleaning up.
+pub const FULL_BYTES: u64 = 2 * ADMINISTRATION_BYTES;
+/// A full cache evicts for every new client, also for one that only asks whether it is full. There, a run that stores nothing may displace
+/// this part of what the server can evict, as a divisor.
+const DISPLACED: u64 = 100;
+/// The least result of [`reading_bytes`].
 const READING_BYTES: u64 = 4 << 20;
 /// The allowance on a node without a limit.
 const UNLIMITED: u64 = 1 << 50;
@@ -24,6 +30,8 @@ pub struct Demand {
     pub database: u32,
     /// Whether any request can store something.
     pub stores: bool,
+    /// Whether any request publishes a message, which the server keeps until its subscribers have read it.
+    pub publishes: bool,
     /// Whether this process writes all the values that it reads.
     pub knows_values: bool,
     /// The number of allowances that may be spent on the same node at the same time, as by the parts of a run.
@@ -32,13 +40,38 @@ pub struct Demand {
     pub clients: u64,
 }
 
+/// Returns how much memory the buffers of a client that only reads or listens can count on, if they need not displace keys.
 pub(super) fn reading_bytes(limit: u64) -> u64 {
     READING_BYTES.max(limit / 100)
 }
 
-/// Returns the most clients with which a run may read from a full cache with this `limit`.
-pub fn readers_max(limit: u64) -> u64 {
-    clients_within(reading_bytes(limit))
+/// Estimates what the server can evict before it has to refuse writes.
+pub(super) fn evictable_bytes(info: &Info) -> u64 {
+    let share = match PolicyKind::of(info.text("maxmemory_policy")) {
+        policy if policy.evicts_nothing() => 0.0,
+        policy if policy.evicts_only_with_ttl() => {
+            info.keys_with_ttl() as f64 / info.keys().max(1) as f64
+        }
+        _ => 1.0,
+    };
+    (share * info.count("used_memory") as f64) as u64
+}
+
+/// Returns how much the clients of a run that only reads may displace. That is nothing unless the server evicts keys anyway.
+fn displaceable_bytes(info: &Info, limit: u64) -> u64 {
+    let is_full =
+        info.count("evicted_keys") > 0 || memory_limit::free_bytes(info, limit) < FULL_BYTES;
+    if !is_full {
+        return 0;
+    }
+    (evictable_bytes(info) / DISPLACED).saturating_sub(ADMINISTRATION_BYTES)
+}
+
+/// Returns the most clients with which a run may read from a full server with this `info` and `limit`.
+pub(crate) fn readers_max(info: &Info, limit: u64) -> u64 {
+    let free = memory_limit::free_bytes(info, limit);
+    let usable = share(free.saturating_sub(ADMINISTRATION_BYTES), free, 1);
+    clients_within(usable.max(displaceable_bytes(info, limit)))
 }
 
 /// What a node was like before the load.
@@ -54,14 +87,19 @@ pub(super) struct First {
     free_pages: u64,
     stranding: Stranding,
     has_evicted: bool,
+    displaceable_bytes: u64,
+    /// The most clients that can have been subscribers.
+    subscribers: u64,
 }
 
 impl First {
     pub(super) fn of(info: &Info, limit: u64, free_on_replicas: Option<u64>) -> Self {
-        let own = free_memory::free_bytes(info, limit);
+        let own = memory_limit::free_bytes(info, limit);
         let free = free_on_replicas.map_or(own, |bytes| bytes.min(own));
         let pages = slabs::free(info).map(|slabs| (slabs.free_pages, slabs.stranding));
         let (free_pages, stranding) = pages.unwrap_or_default();
+        let subscriptions = ["pubsub_channels", "pubsub_patterns", "pubsubshard_channels"];
+        let has_subscribers = subscriptions.iter().any(|name| info.count(name) > 0);
         Self {
             limit,
             used: info.count("used_memory"),
@@ -71,17 +109,18 @@ impl First {
             free_pages,
             stranding,
             has_evicted: info.count("evicted_keys") > 0,
+            displaceable_bytes: displaceable_bytes(info, limit),
+            subscribers: if has_subscribers {
+                info.count("connected_clients")
+            } else {
+                0
+            },
         }
     }
 }
 
-/// Returns what the run may use of a node with this `info`, on which its connections keep `client_bytes`. None if figures are missing.
-pub(super) fn granted(
-    info: &Info,
-    first: First,
-    demand: Demand,
-    client_bytes: u64,
-) -> Option<Free> {
+/// Returns what the run may use of a node with this `info`, of which it has this `usage`. None if figures are missing.
+pub(super) fn granted(info: &Info, first: First, demand: Demand, usage: Usage) -> Option<Free> {
     if let Some(slabs) = slabs::free(info) {
         return Some(Free::Slabs(granted_slabs(
             &slabs,
@@ -92,17 +131,30 @@ pub(super) fn granted(
     }
     let used = info.count("used_memory");
     let own_bytes = used.saturating_sub(first.used * u64::from(demand.knows_values));
+    let reach = Reach {
+        keys: info.of_database(demand.database, "keys"),
+        // Redis counts its subscribers only since 7.2.
+        subscribers: if info.has_field("pubsub_clients") {
+            info.count("pubsub_clients")
+        } else {
+            first.subscribers + usage.subscribers * demand.sharers
+        },
+    };
     // The owner can change the limit at any time.
     let limit = match info.count("maxmemory") {
         0 if first.limit == 0 => {
             let bytes = UNLIMITED;
-            return Some(Free::Bytes { bytes, own_bytes });
+            return Some(Free::Bytes {
+                bytes,
+                own_bytes,
+                reach,
+            });
         }
         0 => first.limit,
         limit => limit,
     };
     info.has_field("used_memory").then_some(())?;
-    let free = free_memory::free_bytes(info, limit);
+    let free = memory_limit::free_bytes(info, limit);
     let usable = free.saturating_sub(ADMINISTRATION_BYTES + first.lacking_on_replica);
     let mut bytes = share(usable, first.free, demand.sharers);
     if demand.stores {
@@ -111,29 +163,44 @@ pub(super) fn granted(
             bytes = table.leaves(bytes, free);
         }
     }
+    // The server updates this figure only now and then, but it includes the replies that it has not sent yet.
+    let buffers = info
+        .count("mem_clients_normal")
+        .saturating_sub(first.client_bytes);
+    let for_buffers = bytes_for_buffers(info, limit, first, demand);
+    bytes = bytes.max(for_buffers.saturating_sub(buffers.max(usage.client_bytes)));
+    Some(Free::Bytes {
+        bytes,
+        own_bytes,
+        reach,
+    })
+}
+
+/// Returns what the connections and replies of a run may take even if the node has no free memory.
+fn bytes_for_buffers(info: &Info, limit: u64, first: First, demand: Demand) -> u64 {
     // A replica evicts nothing by itself.
-    let is_replica = info.text("role") == "slave";
-    if !demand.stores || is_replica {
-        let is_full = first.has_evicted || first.free < 2 * ADMINISTRATION_BYTES || !info.evicts();
-        // What was free at the start stays granted, because only others can have filled it with keys.
-        let at_start = match is_full || is_replica {
-            // Evicting keys for the first clients is in vain if the last ones cannot connect.
-            true if !is_replica && demand.clients > readers_max(limit) => 0,
-            true => u64::MAX,
-            false => share(
-                first.free - ADMINISTRATION_BYTES,
-                first.free,
-                demand.sharers,
-            ),
-        };
-        let for_reading = reading_bytes(limit).min(at_start);
-        // The server updates this figure only now and then, but it includes what waits for slow subscribers.
-        let buffers = info
-            .count("mem_clients_normal")
-            .saturating_sub(first.client_bytes);
-        bytes = bytes.max(for_reading.saturating_sub(buffers.max(client_bytes)));
+    if info.text("role") == "slave" {
+        return reading_bytes(limit);
     }
-    Some(Free::Bytes { bytes, own_bytes })
+    // A server that cannot evict would refuse the writes of others.
+    if demand.stores || demand.publishes || evictable_bytes(info) == 0 {
+        return 0;
+    }
+    if !first.has_evicted && first.free >= FULL_BYTES {
+        // What was free at the start stays granted, because only others can have filled it with keys.
+        let at_start = share(
+            first.free - ADMINISTRATION_BYTES,
+            first.free,
+            demand.sharers,
+        );
+        return at_start.min(reading_bytes(limit));
+    }
+    let displaceable = first.displaceable_bytes / demand.sharers.max(1);
+    // Evicting keys for the first clients is in vain if the last ones cannot connect.
+    if demand.clients > clients_within(displaceable) {
+        return 0;
+    }
+    displaceable
 }
 
 /// Returns what one of `sharers` may spend of `free` before its next renewal.
@@ -206,10 +273,11 @@ mod tests {
     const MIB: u64 = 1 << 20;
 
     fn bytes(info: &str, stores: bool, sharers: u64) -> u64 {
-        let info = Info::parse(&format!("maxmemory_policy:allkeys-lru {info}").replace(' ', "\n"));
+        let info = Info::parse(&info.replace(' ', "\n"));
         let demand = Demand {
             database: 0,
             stores,
+            publishes: false,
             knows_values: true,
             sharers,
             clients: 1,
@@ -218,7 +286,7 @@ mod tests {
             &info,
             First::of(&info, info.count("maxmemory"), None),
             demand,
-            0,
+            Usage::default(),
         ) {
             Some(Free::Bytes { bytes, .. }) => bytes,
             other => panic!("{other:?}"),
@@ -276,11 +344,29 @@ mod tests {
     }
 
     #[test]
-    fn a_full_cache_can_be_read_and_not_written() {
+    fn only_reads_may_displace_keys_and_only_a_hundredth_of_those_that_can_be_evicted() {
         let full = format!("maxmemory:{0} used_memory:{0}", 100 * MIB);
-        assert_eq!(
-            [false, true].map(|stores| bytes(&full, stores, 1)),
-            [4 * MIB, 0]
-        );
+        assert_eq!(bytes(&full, true, 1), 0);
+        for (rest, displaced) in [
+            ("maxmemory_policy:allkeys-lfu", MIB),
+            (
+                "maxmemory_policy:volatile-lru db0:keys=10,expires=5",
+                MIB / 2,
+            ),
+            ("maxmemory_policy:volatile-lru db0:keys=10,expires=0", 0),
+            ("maxmemory_policy:noeviction", 0),
+        ] {
+            let expected = displaced.saturating_sub(ADMINISTRATION_BYTES);
+            assert_eq!(
+                bytes(&format!("{full} {rest}"), false, 1),
+                expected,
+                "{rest}"
+            );
+            assert_eq!(
+                bytes(&format!("{full} {rest}"), false, 2),
+                expected / 2,
+                "{rest}"
+            );
+        }
     }
 }

@@ -1,10 +1,8 @@
 //! How large the output buffer of a connection that only listens may grow, such as that of MONITOR. It counts against `maxmemory`.
 
-use super::grant::{ADMINISTRATION_BYTES, reading_bytes};
-use crate::InfoExt as _;
+use super::grant::{ADMINISTRATION_BYTES, evictable_bytes, reading_bytes};
 use crate::admin_connection::{Control, Info};
-use crate::{TargetError, free_memory};
-use cachebench_model::PolicyKind;
+use crate::{TargetError, memory_limit};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BufferAllowance {
@@ -12,14 +10,14 @@ pub enum BufferAllowance {
     Unlimited,
     /// So many bytes fit into the free memory.
     Free(u64),
-    /// The server is full, or does not tell. So many bytes may displace keys, as for a run that only reads.
+    /// The server is full, or does not tell. So many bytes may displace keys.
     Displacing(u64),
 }
 
 impl BufferAllowance {
     /// Returns the server's `maxmemory` in bytes: 0 if there is no limit, `None` if that is unknown.
     pub fn limit(control: &mut Control, info: &Info) -> Result<Option<u64>, TargetError> {
-        free_memory::limit(control, info)
+        memory_limit::limit(control, info)
     }
 
     /// `limit` is what [`Self::limit`] has returned. The owner can have changed it since, which `info` then shows.
@@ -30,7 +28,7 @@ impl BufferAllowance {
             Some(limit) if info.has_field("used_memory") => limit,
             _ => return Self::Displacing(reading_bytes(info.count("used_memory"))),
         };
-        let free = free_memory::free_bytes(info, limit).saturating_sub(ADMINISTRATION_BYTES);
+        let free = memory_limit::free_bytes(info, limit).saturating_sub(ADMINISTRATION_BYTES);
         if info.text("role") == "slave" {
             // A replica neither evicts by itself nor refuses the writes of its master.
             return Self::Free(free.max(reading_bytes(limit)));
@@ -55,18 +53,6 @@ impl BufferAllowance {
             Self::Free(bytes) | Self::Displacing(bytes) => bytes,
         }
     }
-}
-
-/// Estimates what the server can evict before it has to refuse writes.
-fn evictable_bytes(info: &Info) -> u64 {
-    let share = match PolicyKind::of(info.text("maxmemory_policy")) {
-        policy if policy.evicts_nothing() => 0.0,
-        policy if policy.evicts_only_with_ttl() => {
-            info.keys_with_ttl() as f64 / info.keys().max(1) as f64
-        }
-        _ => 1.0,
-    };
-    (share * info.count("used_memory") as f64) as u64
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 mod advice;
 mod cases;
+mod copies;
 mod drawn;
+mod reading;
 mod servers;
 mod stranded_pages;
