@@ -99,6 +99,44 @@ fn read(files: &[String]) -> Result<History, String> {
 }
 
 #[test]
+fn a_stray_time_is_refused_in_each_format() {
+    let (of_prometheus, of_cloudwatch) = (
+        prometheus(0..=STEPS),
+        cloudwatch(0..=STEPS, "Sum", "Complete"),
+    );
+    for (file, usual, stray, named) in [
+        (
+            &of_prometheus,
+            "[1799021100,",
+            "[1799021100000,",
+            "1799021100000 s",
+        ),
+        (&of_prometheus, "[1799021100,", "[-5,", "1969-12-31"),
+        (
+            &of_cloudwatch,
+            "2027-01-04T00:05",
+            "1970-01-01T00:00",
+            "1970-01-01",
+        ),
+        (
+            &grafana(),
+            "2027-01-04 00:05",
+            "0027-01-04 00:05",
+            "0027-01-04",
+        ),
+        (
+            &grafana(),
+            "2027-01-06 00:05",
+            "2028-01-06 00:05",
+            "2028-01-06",
+        ),
+    ] {
+        let error = read(&[file.replacen(usual, stray, 1)]).unwrap_err();
+        assert!(error.contains(&format!("the time {named}")), "{error}");
+    }
+}
+
+#[test]
 fn all_five_forms_give_the_same_busiest_hour() {
     let outputs = |form: fn(i64, [f64; 3]) -> String| {
         let texts = (0..=STEPS)
@@ -235,6 +273,33 @@ fn series_that_would_hide_or_double_a_node_are_refused() {
     ] {
         let error = read(&[first.clone(), second]).unwrap_err();
         assert!(error.contains(words), "{error}");
+    }
+}
+
+#[test]
+fn no_note_and_no_error_quotes_a_label() {
+    let private = "redis://app:Hush@a:6379";
+    let all = 0..=STEPS;
+    let of_prometheus = prometheus(all.clone()).replace("a:9121", private);
+    let of_cloudwatch =
+        |statistic, status| cloudwatch(all.clone(), statistic, status).replace("shop-001", "Hush");
+    let of_grafana = grafana().replace("_total[5m])", &format!("_total[5m]) {private}"));
+    let warning = format!(r#""warnings":["no answer from {private}"],"status""#);
+    for file in [
+        of_prometheus.replace("redis_memory_used_bytes", "redis_up"),
+        of_prometheus.replace("redis_keyspace_hits_total", "hits"),
+        of_prometheus.replace("redis_keyspace_misses_total", "redis_keyspace_hits_total"),
+        of_prometheus.replace("\"status\"", &warning),
+        of_cloudwatch("Sum", "Complete").replace("BytesUsedForCache", "CPUUtilization"),
+        of_cloudwatch("Average", "Complete"),
+        of_cloudwatch("Sum", "PartialData"),
+        of_cloudwatch("Sum", "Forbidden"),
+        of_grafana.replace("redis_memory_used_bytes", private),
+        of_grafana.replace("rate(", "increase("),
+        of_grafana.replace("ops/s", "ops/m"),
+    ] {
+        let told = read(&[file]).map_or_else(|error| error, |history| history.notes.concat());
+        assert!(!told.is_empty() && !told.contains("Hush"), "{told}");
     }
 }
 

@@ -41,7 +41,7 @@ pub(super) fn beside(
     if let Some(write) = logs.iter().find_map(Prepared::large_write) {
         let mut capture = sample()?;
         capture.sample.remarks.push(format!(
-            "The capture has no log, because {write} {OTHER_WAYS}. `--monitor` logs in spite of that risk."
+            "The capture has no log, because {write} {OTHER_WAYS}."
         ));
         return Ok((capture, Logs::default()));
     }
