@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::memcached::extstore::remove_dead_keys;
-use super::{Control, Kind, RunningTarget, TargetError};
+use super::{Control, Kind, MAXMEMORY, RunningTarget, TargetError, restore_config};
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
 use cachebench_loadgen::{
@@ -159,6 +159,15 @@ impl RunningTarget {
 }
 
 impl RunningTarget {
+    /// Whether this is a single external server whose memory limit the run cannot raise for a lookup. Every long reply, such as that to
+    /// INFO, can then enlarge the buffer of its connection and evict keys.
+    pub fn has_limit_of_owner(&self) -> bool {
+        self.may_have_limit
+            && self.access.cluster.is_none()
+            && !self.access.wire().is_memcached()
+            && !restore_config::has_changed(&self.access, MAXMEMORY)
+    }
+
     /// Like [`Self::read_back`], for commands with these words.
     pub fn read_cells(
         &self,

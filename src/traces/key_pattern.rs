@@ -8,7 +8,7 @@ mod compound;
 pub mod matching;
 pub(crate) mod of_traces;
 mod random_text;
-pub mod starts;
+pub(crate) mod spans;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -313,7 +313,9 @@ mod tests {
 
     #[test]
     fn the_number_of_patterns_is_limited() {
-        let name = |number| format!("{}:{}:{number}", word(number % 15), word(number / 15 % 15));
+        // Words of two letters are not taken for the names of tenants.
+        let short = |number: usize| word(number % 15).split_off(1);
+        let name = |number| format!("{}:{}:{number}", short(number), short(number / 15));
         assert_eq!(stored(6750, name).len(), PATTERNS_MAX + 9);
     }
 

@@ -7,6 +7,7 @@ pub mod key_pattern;
 pub mod key_uses;
 mod numbered_keys;
 pub mod reactions;
+pub mod reduce;
 pub mod stored_keys;
 pub mod trace;
 pub mod trace_summary;

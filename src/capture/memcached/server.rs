@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use cachebench_loadgen::StopFlag;
 use cachebench_sizing::advice::LOG_BYTES_MAX;
 use cachebench_support::system::socket_guard::SocketGuard;
+use cachebench_traces::reduce::lines::LineReducer;
 use cachebench_traces::trace::memcached_watch::{field, next_line, skipped};
 
 use super::texts::{KEYS_MAX, Texts, is_busy};
@@ -126,6 +127,7 @@ impl Server<'_> {
         until: Instant,
         stop: &StopFlag,
         file: &mut dyn Write,
+        reducer: &mut LineReducer,
     ) -> io::Result<Vec<String>> {
         let mut connection = self.connect()?;
         let guard = SocketGuard::new(connection.socket.get_ref().as_fd())?;
@@ -143,7 +145,9 @@ impl Server<'_> {
             match connection.poll() {
                 Ok(None) => {}
                 Ok(Some(line)) => {
-                    file.write_all(line.as_bytes())?;
+                    let mut reduced = Vec::new();
+                    reducer.memcached_line(line.as_bytes(), &mut reduced);
+                    file.write_all(&reduced)?;
                     written.add(&line);
                     cause = (written.bytes >= LOG_BYTES_MAX)
                         .then(|| "it has reached its largest size".to_owned());
@@ -205,6 +209,7 @@ pub fn wait(until: Instant, stop: &StopFlag) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_traces::reduce::{Hashing, KeyedHash, NameHasher};
     use std::io::Read as _;
 
     #[test]
@@ -281,6 +286,7 @@ mod tests {
                 Instant::now() + Duration::from_secs(3600),
                 &StopFlag::default(),
                 &mut log,
+                &mut LineReducer::new(NameHasher::new(KeyedHash::new(b""), Hashing::Ids)),
             )
             .unwrap();
         assert_eq!(log, b"skipped=2\ntype=deleted\nskipped=71\n");

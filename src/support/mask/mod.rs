@@ -20,7 +20,7 @@ use std::sync::Mutex;
 pub use control::{controls, for_terminal, in_json, lines, one_line, visible};
 pub use find::in_file;
 use find::{in_argument, is_secret};
-pub use ids::{ids_in, key_name};
+pub use ids::{ids_in, is_small_number, key_name};
 pub use spawned::{assignment, is_secret_variable};
 pub use values::{command_line, program_line, program_words, urls};
 

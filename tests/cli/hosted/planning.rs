@@ -50,7 +50,7 @@ fn capture(server: &Server, url: &str) -> (Place, Ending) {
     capture_with(
         server,
         url,
-        &manual_line("capture redis://HOST --for").replace("60s", "6s --rate 400"),
+        &manual_line("capture redis://HOST --for").replace("60s", "6s --keys-per-second 400"),
     )
 }
 
@@ -175,7 +175,7 @@ fn a_capture_of_one_group_of_keys_knows_that_it_lacks_sizes() {
     let Some(hosted) = Hosted::start(Service::Serverless, LIMITED) else {
         return;
     };
-    let line = "capture redis://HOST --for 1s --rate 1 --out keys.json";
+    let line = "capture redis://HOST --for 1s --keys-per-second 1 --out keys.json";
     let (place, ending) = capture_with(&hosted.server, &hosted.url, line);
     ending.must_be(0, &[]);
     assert_eq!(place.json("keys.json")["lacks_sizes"], true);
