@@ -110,7 +110,7 @@ runs:
     - name: Restore the baseline
       id: restore
       if: ${{ (github.event.pull_request || github.event.merge_group) && !inputs.baseline }}
-      uses: actions/cache/restore@v5
+      uses: actions/cache/restore@v6
       with:
         path: cachebench-baseline
         key: ${{ steps.names.outputs.same-job }}${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
@@ -306,7 +306,7 @@ runs:
     # With the number of the run in its key, a scheduled run saves a fresh one for the same commit.
     - name: Keep the baseline
       if: ${{ !github.event.pull_request && !github.event.merge_group && !inputs.baseline }}
-      uses: actions/cache/save@v5
+      uses: actions/cache/save@v6
       with:
         path: cachebench-baseline
         key: ${{ steps.names.outputs.same-job }}${{ github.sha }}-${{ github.run_id }}-${{ github.run_attempt }}

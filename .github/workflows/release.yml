@@ -17,7 +17,7 @@ jobs:
           - { runner: macos-latest }
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: rustup update stable
       - name: Check that the tag is the version of the program
         run: grep -x "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml

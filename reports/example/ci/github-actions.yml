@@ -11,7 +11,7 @@ jobs:
   exact:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - name: Fetch cachebench
         run: |
           curl --fail --silent --show-error --location "${{ vars.CACHEBENCH_URL }}" --output cachebench.tar.gz
@@ -35,7 +35,7 @@ jobs:
   times:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - name: Fetch cachebench
