@@ -17,7 +17,7 @@ use cachebench_sizing::sample::capture::Capture;
 use cachebench_sizing::sample::idle_clock::{self, AFTER_LFU};
 use cachebench_sizing::sample::key_sample;
 use cachebench_support::input::BadInput;
-use cachebench_support::input::{decode, read_text};
+use cachebench_support::input::{decode_start, read_text};
 use cachebench_support::{input, json};
 use cachebench_traces::trace::LogStart;
 
@@ -98,7 +98,7 @@ impl Files {
                 .and_then(|(_, mut text)| texts.read(&mut text))
                 .map_err(|error| BadInput(format!("cannot read {name}: {error}")));
         }
-        let text = decode(begin).unwrap_or_default();
+        let text = decode_start(begin).unwrap_or_default();
         if let Some(format) = Format::of(&text) {
             let decoded =
                 input::decoded(file, begin.len() as u64).map_err(|error| error.to_string());
@@ -309,12 +309,11 @@ fn peek_for_info<R: Read>(
     mut file: R,
 ) -> (bool, std::io::Chain<std::io::Cursor<Vec<u8>>, R>) {
     let mut start = Vec::new();
-    let is_text = !begin.contains(&0) || input::is_utf16(begin);
-    if is_text {
+    if decode_start(begin).is_some() {
         // Whoever reads the file meets the error again.
         let _ = (&mut file).take(INFO_START_BYTES).read_to_end(&mut start);
     }
-    let is_info = !is_rdb(begin) && pasted::is_info(&decode(&start).unwrap_or_default());
+    let is_info = !is_rdb(begin) && pasted::is_info(&decode_start(&start).unwrap_or_default());
     (is_info, std::io::Cursor::new(start).chain(file))
 }
 
@@ -330,7 +329,7 @@ fn is_rdb(begin: &[u8]) -> bool {
 /// Whether `file`, whose first bytes are `begin`, is surely a sample, an RDB file, an output of INFO or an export of a monitoring
 /// system, and no trace.
 pub fn describes_server(begin: &[u8], file: Box<dyn BufRead + Send>) -> bool {
-    if Format::of(&decode(begin).unwrap_or_default()).is_some() {
+    if Format::of(&decode_start(begin).unwrap_or_default()).is_some() {
         return true;
     }
     let (is_info, file) = peek_for_info(begin, file);

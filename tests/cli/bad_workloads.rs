@@ -88,8 +88,6 @@ fn all_encodings_and_stdin_give_the_same_plan() {
     assert_eq!(plan(marked.as_bytes(), file), plain);
     assert_eq!(plan(&utf16, file), plain);
     assert_eq!(plan(&utf16, Path::new("-")), plain);
-    let latin1 = b"# Gr\xf6\xdfe\nrecordcount=10\noperationcount=10\n";
-    assert!(plan(latin1, file).contains("user0 to user9"));
 }
 
 /// One hundred writes on the server `target`.

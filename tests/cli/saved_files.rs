@@ -150,6 +150,55 @@ fn a_sample_of_keys_may_be_in_utf16_but_not_of_another_version() {
     plan("newer.json").must_be(2, &["cachebench.capture/2", "cachebench.capture/1"]);
 }
 
+/// In each text, `ü` is in the second line.
+#[test]
+fn every_kind_of_file_in_another_encoding_is_refused_with_the_cause() {
+    let place = Place::with("keys: { count: 10 }\nphases: [ save, read ]");
+    for (arguments, text) in [
+        ("check w.yaml", "phases: [ save ]\n# für\n"),
+        ("simulate -", "phases: [ save ]\n# für\n"),
+        (
+            "simulate w.json",
+            "{ \"phases\": [\"save\"],\n\"name\": \"für\" }",
+        ),
+        ("simulate t.csv", "May\nkey,size,für\na,1,x\nb,2,y\n"),
+        (
+            "plan --traffic 2x keys.json",
+            "{\"schema\": \"cachebench.capture/1\",\n\"server\": \"für\"}",
+        ),
+        (
+            "plan --traffic 2x info.txt",
+            "# Stats\n# für\nkeyspace_hits:5\nkeyspace_misses:1\nused_memory:9\nuptime_in_seconds:9\n",
+        ),
+        (
+            "plan --traffic 2x grafana.csv",
+            "Time,redis_keyspace_hits_total\n1800000000,für\n",
+        ),
+        (
+            "plan --traffic 2x prometheus.json",
+            "{\"resultType\": \"matrix\",\n\"result\": [{\"metric\": {\"job\": \"für\"}}]}",
+        ),
+        (
+            "plan --traffic 2x cloudwatch.json",
+            "{\"MetricDataResults\": [\n{\"Label\": \"für\"}]}",
+        ),
+        (
+            "plan --traffic 2x workload.yaml --nodes p.csv",
+            "name,memory,price\nfür,1 GB,5\n",
+        ),
+    ] {
+        let name = arguments.rsplit(' ').next().expect("a file");
+        let latin1 = Vec::from_iter(text.chars().map(|letter| letter as u8));
+        for (bytes, cause) in [
+            (&latin1[..], "line 2 is not valid UTF-8"),
+            (&utf16(text)[2..], "UTF-16 without a byte order mark"),
+        ] {
+            save(&place, name, bytes);
+            with_stdin(&place, arguments, name).must_be(2, &[cause, "as UTF-8"]);
+        }
+    }
+}
+
 #[test]
 fn a_trend_shows_the_newest_recordings() {
     let place = Place::with("keys: { count: 1 }\nphases: [ read: { count: 1 } ]");

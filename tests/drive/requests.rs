@@ -434,6 +434,14 @@ fn values_change_with_each_write_or_come_from_a_file() {
         from(b"a\r\n\xff b\n\n#c\n", ""),
         [&b"a"[..], b"\xff b", b"#c", b"a"]
     );
+    assert_eq!(
+        from(b"\xff\xfea\0\r\0\n\0\xfc\0", ""),
+        ["a", "ü", "a", "ü"].map(str::as_bytes)
+    );
+    assert_eq!(
+        from(b"sep=;\nid;body\n1;a,b\n", ", column: body"),
+        [b"a,b"; 4]
+    );
     assert_eq!(from(b"a\n\0b\n", ", split: none"), [b"a\n\0b\n"; 4]);
     assert_eq!(
         from(b"id,body\n1,\"x,\n\"\"y\"\n2, z\n", ", column: body"),

@@ -203,6 +203,7 @@ const PRIVILEGES: &[Privilege] = &[
             "capture::rdb",
             "capture::watch::servers",
             "proxy",
+            "traffic::slot",
             "traces::execution",
             "traces::key_pattern::matching",
             "traces::reactions::uses",

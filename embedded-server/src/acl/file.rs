@@ -59,6 +59,10 @@ pub(crate) fn load(path: &Path, all_channels: bool) -> Result<ByName, UsersError
 /// # Errors
 /// [`UsersError::Mistakes`] with all errors of the file.
 pub fn read(text: &[u8], name: &str, all_channels: bool) -> Result<ByName, UsersError> {
+    if text.contains(&0) {
+        let mistake = format!("{name}: {}; save it as UTF-8. ", text_file::NO_TEXT);
+        return Err(UsersError::Mistakes(mistake));
+    }
     let (mut users, mut mistakes) = (ByName::new(), String::new());
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
         if mistakes.len() > MISTAKES_BYTES_MAX {

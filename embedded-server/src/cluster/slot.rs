@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crc::{CRC_16_XMODEM, Crc, Table};
+
 /// Number of hash slots.
 pub const SLOTS: u16 = 16_384;
 /// Size in bytes of a bitmap with one bit per slot.
@@ -10,18 +12,21 @@ pub const BITMAP_BYTES: usize = SLOTS as usize / 8;
 
 const WORDS: usize = SLOTS as usize / 64;
 
+static CRC_16: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
+
 /// The number of a hash slot, less than [`SLOTS`].
 pub type Slot = u16;
 
 /// Returns the slot of a key: the CRC-16 of its hash tag modulo [`SLOTS`].
 #[must_use]
 pub fn of_key(key: &[u8]) -> Slot {
-    crc16(hashed_part(key)) % SLOTS
+    crc16(0, tag(key)) % SLOTS
 }
 
 /// Returns the hash tag of a key: the part between the first `{` and the next `}`. If this part does not exist or is empty, the
 /// whole key is hashed.
-fn hashed_part(key: &[u8]) -> &[u8] {
+#[must_use]
+pub fn tag(key: &[u8]) -> &[u8] {
     let tag = memchr::memchr(b'{', key).and_then(|open| {
         let rest = key.get(open + 1..)?;
         rest.get(..memchr::memchr(b'}', rest)?)
@@ -29,29 +34,14 @@ fn hashed_part(key: &[u8]) -> &[u8] {
     tag.filter(|tag| !tag.is_empty()).unwrap_or(key)
 }
 
-/// Computes the CRC-16 variant that catalogues call XMODEM: polynomial 0x1021, initial value 0, not reflected.
-fn crc16(bytes: &[u8]) -> u16 {
-    bytes.iter().fold(0, |crc: u16, byte| {
-        let index = usize::from((crc >> 8) ^ u16::from(*byte));
-        (crc << 8) ^ CRC_OF_BYTE.get(index).copied().unwrap_or(0)
-    })
+/// Continues the checksum `sum`, which begins with 0, over `bytes`.
+// Without `#[inline]`, the generic code of the library is compiled in this optimized crate, whichever crate calls it.
+#[must_use]
+pub fn crc16(sum: u16, bytes: &[u8]) -> u16 {
+    let mut digest = CRC_16.digest_with_initial(sum);
+    digest.update(bytes);
+    digest.finalize()
 }
-
-const CRC_OF_BYTE: [u16; 256] = {
-    let mut table = [0; 256];
-    let mut byte = 0;
-    while byte < 256 {
-        let mut crc = (byte as u16) << 8;
-        let mut bit = 0;
-        while bit < 8 {
-            crc = (crc << 1) ^ (if crc & 0x8000 == 0 { 0 } else { 0x1021 });
-            bit += 1;
-        }
-        table[byte] = crc;
-        byte += 1;
-    }
-    table
-};
 
 /// A set of slots. It is a bitmap in which slot 0 is the lowest bit of the first word. Clones share the bitmap until
 /// one of them changes.
@@ -246,11 +236,13 @@ mod tests {
 
     #[test]
     fn slots_of_keys_equal_those_of_redis() {
-        assert_eq!(crc16(b"123456789"), 0x31c3);
+        assert_eq!(crc16(0, b"123456789"), 0x31c3);
+        assert_eq!(crc16(crc16(0, b"1234"), b"56789"), 0x31c3);
         for (key, slot) in [
             ("foo", 12_182),
             ("hello", 866),
             ("somekey", 11_058),
+            ("session:0123456789abcdef0123456789abcdef", 15307),
             ("foo{hash_tag}", 2515),
             ("bar{hash_tag}", 2515),
             ("", 0),
@@ -261,10 +253,10 @@ mod tests {
 
     #[test]
     fn only_the_first_nonempty_hash_tag_is_used() {
-        assert_eq!(hashed_part(b"{a}{b}"), b"a");
-        assert_eq!(hashed_part(b"x{{a}}y"), b"{a");
-        assert_eq!(hashed_part(b"x{}{a}"), b"x{}{a}");
-        assert_eq!(hashed_part(b"x}{a"), b"x}{a");
+        assert_eq!(tag(b"{a}{b}"), b"a");
+        assert_eq!(tag(b"x{{a}}y"), b"{a");
+        assert_eq!(tag(b"x{}{a}"), b"x{}{a}");
+        assert_eq!(tag(b"x}{a"), b"x}{a");
     }
 
     proptest! {

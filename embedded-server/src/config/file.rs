@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use super::{Config, ConfigError, Directive, RENAME, USER, ValueError, directives};
 use crate::resp::parser::words;
-use crate::system::text_file::BYTES_MAX;
+use crate::system::text_file::{BYTES_MAX, NO_TEXT};
 
 /// How deeply `include` directives can be nested. The limit ends recursive includes.
 const INCLUDES_MAX: usize = 16;
@@ -240,7 +240,9 @@ fn lines_in(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// The reason to give up at this line, if the file appears to be something else than a configuration.
 fn is_no_configuration(line: &[u8], gathered: &ParseState) -> Option<String> {
     if line.contains(&0) {
-        return Some("this is not a text file; name a file such as redis.conf, or load an RDB file with --dbfilename".to_owned());
+        return Some(format!(
+            "{NO_TEXT}; name a file such as redis.conf, saved as UTF-8, or load an RDB file with --dbfilename"
+        ));
     }
     (gathered.directives > DIRECTIVES_MAX).then(|| {
         format!("the configuration has more than {DIRECTIVES_MAX} directives, which is the limit; name a file such as redis.conf")
@@ -500,6 +502,7 @@ mod tests {
                 .to_string()
         };
         assert!(refused("REDIS0011\0").starts_with("line 1: this is not a text file"));
+        assert!(refused("h\0z\0 \09\0").contains("UTF-16 without a byte order mark"));
         assert!(
             refused(&"1,key\n".repeat(60_000))
                 .starts_with("line 50001: the configuration has more than 50000")

@@ -1,33 +1,8 @@
-//! The checksum of DUMP payloads and RDB files: CRC-64 in the Jones variant, with the polynomial `ad93d23594c935a9`, reflected,
-//! initial value 0 and no final inversion.
+//! The checksum of DUMP payloads and RDB files.
 
-const POLYNOMIAL_REFLECTED: u64 = 0xad93_d235_94c9_35a9u64.reverse_bits();
+use crc::{CRC_64_REDIS, Crc, Table};
 
-/// `TABLES[n][byte]` is the checksum of `byte` followed by `n` zero bytes. With these tables, eight bytes of input need eight
-/// independent lookups instead of eight that wait for each other ("slicing by 8": Kounavis and Berry, "A Systematic Approach to
-/// Building High Performance, Software-based, CRC Generators", 2005).
-static TABLES: [[u64; 256]; 8] = tables();
-
-const fn tables() -> [[u64; 256]; 8] {
-    let mut tables = [[0; 256]; 8];
-    let mut byte = 0;
-    while byte < 256 {
-        let mut crc = byte as u64;
-        let mut bit = 0;
-        // Each further zero byte takes eight more steps, and a table keeps the value after the last of its steps.
-        while bit < 64 {
-            crc = if crc & 1 == 1 {
-                crc >> 1 ^ POLYNOMIAL_REFLECTED
-            } else {
-                crc >> 1
-            };
-            tables[bit / 8][byte] = crc;
-            bit += 1;
-        }
-        byte += 1;
-    }
-    tables
-}
+static CRC_64: Crc<u64, Table<16>> = Crc::<u64, Table<16>>::new(&CRC_64_REDIS);
 
 /// Returns the CRC-64 checksum of `bytes`.
 pub fn checksum(bytes: &[u8]) -> u64 {
@@ -36,18 +11,10 @@ pub fn checksum(bytes: &[u8]) -> u64 {
 
 /// Returns the CRC-64 checksum of some data followed by `bytes`. `crc` is the checksum of the data alone.
 pub fn extend(crc: u64, bytes: &[u8]) -> u64 {
-    let (blocks, rest) = bytes.as_chunks::<8>();
-    let crc = blocks.iter().fold(crc, |crc, block| {
-        let mixed = (crc ^ u64::from_le_bytes(*block)).to_le_bytes();
-        let lookup = |byte: usize| TABLES[7 - byte][usize::from(mixed[byte])];
-        // The parentheses shorten the chain of operations that wait for each other.
-        ((lookup(0) ^ lookup(1)) ^ (lookup(2) ^ lookup(3)))
-            ^ ((lookup(4) ^ lookup(5)) ^ (lookup(6) ^ lookup(7)))
-    });
-    rest.iter().fold(crc, |crc, &byte| {
-        let index = usize::from(crc as u8 ^ byte);
-        TABLES[0][index] ^ crc >> 8
-    })
+    // The library reflects an initial value, but a checksum of this variant is reflected already.
+    let mut digest = CRC_64.digest_with_initial(crc.reverse_bits());
+    digest.update(bytes);
+    digest.finalize()
 }
 
 #[cfg(test)]

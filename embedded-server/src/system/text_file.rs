@@ -2,11 +2,17 @@
 
 use std::io::{self, Read};
 
+use encoding_rs::{Encoding, UTF_8};
+
 /// The largest configuration file or ACL file, in bytes. The redis.conf of Redis, with all its comments, has 0.1 MiB.
 pub(crate) const BYTES_MAX: usize = 16 << 20;
 
-/// Reads a configuration file or an ACL file. A byte order mark is removed, UTF-16 becomes UTF-8, and the line ends of old Macs
-/// become `\n`. All other bytes stay as they are, since Redis takes a password byte by byte, whatever its encoding.
+/// What a message says about a file with a zero byte.
+pub(crate) const NO_TEXT: &str =
+    "this is not a text file, or it is UTF-16 without a byte order mark";
+
+/// Reads a configuration file or an ACL file. UTF-16 with a byte order mark becomes UTF-8, the mark is removed, and the line ends of
+/// old Macs become `\n`. All other bytes stay as they are, since Redis takes a password byte by byte, whatever its encoding.
 ///
 /// # Errors
 /// The error of reading, or one that says that the file has more than 16 MiB or is damaged UTF-16.
@@ -20,32 +26,22 @@ pub fn read(file: impl Read) -> io::Result<Vec<u8>> {
         );
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
     }
-    let mut text = match bytes.as_slice() {
-        [0xef, 0xbb, 0xbf, rest @ ..] => rest.to_vec(),
-        // Without a byte order mark, UTF-16 shows by the zeros of its first two characters, which are ASCII.
-        [0xff, 0xfe, rest @ ..] | rest @ [1..=0x7f, 0, 1..=0x7f, 0, ..] => {
-            from_utf16(rest, u16::from_le_bytes)?
-        }
-        [0xfe, 0xff, rest @ ..] | rest @ [0, 1..=0x7f, 0, 1..=0x7f, ..] => {
-            from_utf16(rest, u16::from_be_bytes)?
-        }
-        _ => bytes,
-    };
+    let (encoding, mark_bytes) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
+    let mut text = bytes.split_off(mark_bytes);
+    if encoding != UTF_8 {
+        let message = "the file begins as UTF-16, but does not continue so; save it as UTF-8";
+        text = encoding
+            .decode_without_bom_handling_and_without_replacement(&text)
+            .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, message))?
+            .into_owned()
+            .into_bytes();
+    }
     if !text.contains(&b'\n') {
         text.iter_mut()
             .filter(|byte| **byte == b'\r')
             .for_each(|byte| *byte = b'\n');
     }
     Ok(text)
-}
-
-fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
-    let (pairs, rest) = bytes.as_chunks();
-    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
-    let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
-    let message = "the file begins as UTF-16, but does not continue so; save it as UTF-8";
-    let text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, message))?;
-    Ok(text.into_bytes())
 }
 
 #[cfg(test)]
@@ -64,12 +60,11 @@ mod tests {
             text.replace('\n', "\r").into_bytes(),
             utf16(&marked, u16::to_le_bytes),
             utf16(&marked, u16::to_be_bytes),
-            utf16(text, u16::to_le_bytes),
-            utf16(text, u16::to_be_bytes),
         ] {
             assert_eq!(read(file.as_slice()).unwrap(), text.as_bytes(), "{file:?}");
         }
         assert_eq!(read(&b"gr\xf6\xdfe\r\n"[..]).unwrap(), b"gr\xf6\xdfe\r\n");
+        assert_eq!(read(&b"\xef\xbb\xbfgr\xfcn"[..]).unwrap(), b"gr\xfcn");
     }
 
     #[test]

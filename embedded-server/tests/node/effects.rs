@@ -174,6 +174,13 @@ fn an_acl_file_may_come_from_windows_but_not_be_endless() {
     std::fs::write(&file, text.flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
     let node = node(&[("aclfile", file.to_str().unwrap())]);
     Client::of(&node).ask("AUTH u secret", OK);
+    std::fs::write(&file, b"u\0s\0e\0r\0 \0u\0").unwrap();
+    let unmarked = Options::for_tests().with("aclfile", file.to_str().unwrap());
+    let error = Server::start(unmarked.unwrap()).unwrap_err().to_string();
+    assert!(
+        error.contains("UTF-16 without a byte order mark"),
+        "{error}"
+    );
     let endless = Options::for_tests().with("aclfile", "/dev/zero").unwrap();
     let error = Server::start(endless).unwrap_err().to_string();
     assert!(error.contains("more than 16 MiB"), "{error}");

@@ -7,7 +7,7 @@ use cachebench_model::stats::format;
 use cachebench_sizing::sample::capture::{CHANCE_MAX, Capture, WeightedKey};
 use cachebench_sizing::sample::key_sample::{KeySample, SCHEMA, SampledKey};
 use cachebench_sizing::sample::slabs::{SlabClass, Slabs};
-use cachebench_support::input::{BadInput, decode};
+use cachebench_support::input::{BadInput, decode_start};
 use cachebench_support::lists::applying;
 use cachebench_traces::key_pattern;
 use cachebench_traces::trace::memcached_watch::{field, key, next_line};
@@ -92,7 +92,7 @@ fn refuses_dump(line: &str) -> bool {
 
 /// Whether a file that begins like this has such replies.
 pub fn is_text(begin: &[u8]) -> bool {
-    let text = decode(begin).unwrap_or_default();
+    let text = decode_start(begin).unwrap_or_default();
     let is_figure = |line: &str| {
         stat(line).is_some_and(|(name, value)| {
             value.parse::<u64>().is_ok() && (line.starts_with("STAT ") || OWN_NAMES.contains(&name))

@@ -45,6 +45,9 @@ impl TryFrom<Value> for Time {
 pub(super) fn read(exports: &mut Exports, file: impl BufRead) -> Result<(), String> {
     for page in serde_json::Deserializer::from_reader(file).into_iter::<Page>() {
         let page = page.map_err(|error| {
+            if error.is_io() {
+                return std::io::Error::from(error).to_string();
+            }
             format!("this is no whole output of `aws cloudwatch get-metric-data`: {error}")
         })?;
         for result in page.metric_data_results {

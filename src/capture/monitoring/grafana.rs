@@ -4,6 +4,7 @@ use std::io::{BufRead, Cursor, Read as _};
 
 use super::{Exports, metric, words};
 use cachebench_sizing::monitoring::series::{Clock, Metric, Point};
+use cachebench_support::input::layout::{self, Headings, SAMPLE_BYTES, SEPARATORS};
 
 /// So many rows are read before their series are thinned out.
 const ROWS_AT_ONCE: usize = 20_000;
@@ -25,13 +26,21 @@ const UNITS: [(&[&str], f64); 12] = [
 /// The units of throughput per second. They follow a factor, as in `1.2K ops/s`.
 const PER_SECOND: [&str; 5] = ["ops/s", "req/s", "rd/s", "wr/s", "c/s"];
 
+pub(super) fn find_headings(sample: &[u8]) -> Option<Headings<()>> {
+    layout::find_headings(sample, SEPARATORS, |rows, index| {
+        are_headings(&layout::texts(&rows[index])).then_some(())
+    })
+}
+
 /// A trace can have a column `Time` too, but then it has one with keys.
-pub(super) fn is_header(header: &str) -> bool {
+fn are_headings(headings: &[String]) -> bool {
+    let header = &headings.join(" ");
     let has = |wanted: &str| words(header).any(|word| word.eq_ignore_ascii_case(wanted));
-    let is_timed = header
-        .trim_start_matches('"')
-        .get(..4)
-        .is_some_and(|word| word.eq_ignore_ascii_case("time"));
+    // The labels of a series contain commas, so a wrong separator can divide the line too.
+    let is_timed = headings.first().is_some_and(|first| {
+        first.to_ascii_lowercase().starts_with("time")
+            && !first.bytes().any(|byte| SEPARATORS.contains(&byte))
+    });
     let names_series = words(header).any(|word| metric(word).is_some())
         || has("hits")
         || has("misses")
@@ -87,22 +96,16 @@ fn number(cell: &str) -> Option<(f64, bool)> {
 }
 
 pub(super) fn read(exports: &mut Exports, mut file: impl BufRead) -> Result<(), String> {
-    let mut header = String::new();
-    // A line such as `sep=;` or a title may come first.
-    while !is_header(&header) {
-        header.clear();
-        if file
-            .read_line(&mut header)
-            .map_err(|error| error.to_string())?
-            == 0
-        {
-            break;
-        }
-    }
-    let delimiter = header
-        .bytes()
-        .find(|byte| b",;\t".contains(byte))
-        .unwrap_or(b',');
+    let mut sample = Vec::new();
+    (&mut file)
+        .take(SAMPLE_BYTES as u64)
+        .read_to_end(&mut sample)
+        .map_err(|error| error.to_string())?;
+    let found = find_headings(&sample).ok_or(
+        "the headings contain the word `key`, as those of a trace do; if the file is an export of Grafana, remove that column or label",
+    )?;
+    let delimiter = found.separator;
+    let header = sample.split_off(found.offset);
     let mut builder = csv::ReaderBuilder::new();
     let mut rows = builder
         .delimiter(delimiter)

@@ -8,13 +8,14 @@ mod prometheus;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::BufRead;
+use std::io::{BufRead, BufReader};
 
 use super::pasted::{address, label};
 use super::saved::Saved;
 use cachebench_model::stats::format;
 use cachebench_sizing::monitoring::History;
 use cachebench_sizing::monitoring::series::{AllSeries, Kind, Metric, Name, Point};
+use cachebench_support::input::Utf8Only;
 
 /// The most points of all series together, which take 16 bytes each. Series of more than six hours keep one point per minute.
 const POINTS_MAX: usize = 100_000_000;
@@ -70,10 +71,7 @@ impl Format {
         } else if has("MetricDataResults") {
             Some(Self::CloudWatch)
         } else {
-            begin
-                .lines()
-                .any(grafana::is_header)
-                .then_some(Self::Grafana)
+            grafana::find_headings(begin.as_bytes()).map(|_| Self::Grafana)
         }
     }
 }
@@ -111,6 +109,7 @@ fn metric(title: &str) -> Option<(Metric, &'static str)> {
 
 impl Exports {
     pub fn read(&mut self, format: Format, file: impl BufRead) -> Result<(), String> {
+        let file = BufReader::new(Utf8Only::new(file));
         match format {
             Format::Prometheus => prometheus::read(self, file),
             Format::CloudWatch => cloudwatch::read(self, file),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use cachebench_model::limits;
 use cachebench_support::input::BadInput;
-use cachebench_support::input::{self, decode, is_stdin};
+use cachebench_support::input::{self, decode_start, is_stdin};
 use cachebench_traces::trace;
 use cachebench_workload::examples::{self, BuiltIn};
 
@@ -102,7 +102,7 @@ fn begin_of(file: &Path) -> String {
         Ok(_) if trace::is_compressed(&mut std::io::Cursor::new(&begin)).unwrap_or(false) => {
             String::new()
         }
-        Ok(_) => decode(&begin).unwrap_or_default().to_string(),
+        Ok(_) => decode_start(&begin).unwrap_or_default().into_owned(),
         Err(_) => String::new(),
     }
 }

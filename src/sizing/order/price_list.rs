@@ -558,8 +558,6 @@ mod tests {
                 "{text}"
             );
         }
-        let latin1 = read_price_list(b"name,memory,price\ngro\xdf,26 GB,310\n").unwrap();
-        assert_eq!(latin1[0].name, large.name);
     }
 
     #[test]

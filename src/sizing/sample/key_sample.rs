@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::capture::Capture;
-use cachebench_support::input::decode;
+use cachebench_support::input::{EncodingError, decode};
 
 /// The version of the data model that this program writes into the field `schema` of a sample.
 pub const SCHEMA: &str = "cachebench.capture/1";
@@ -26,6 +26,8 @@ pub enum SampleError {
         "the file is larger than {BYTES_MAX} bytes, the limit for a sample of keys; capture fewer keys"
     )]
     TooLarge,
+    #[error(transparent)]
+    Encoding(#[from] EncodingError),
     #[error(
         "the file has the schema {}, but cachebench {} reads only {SCHEMA}; use the version that wrote it, or capture the server again",
         .0.escape_debug(),
@@ -61,8 +63,8 @@ pub fn read(file: impl Read) -> Result<Capture, SampleError> {
     if file.take(BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > BYTES_MAX {
         return Err(SampleError::TooLarge);
     }
-    let decoded = decode(&bytes);
-    let text = decoded.as_deref().map_or(&bytes[..], str::as_bytes);
+    let decoded = decode(&bytes)?;
+    let text = decoded.as_bytes();
     let Head { schema } = Head::deserialize(&mut serde_json::Deserializer::from_slice(text))?;
     match schema.split('/').next() == SCHEMA.split('/').next() {
         true if schema == SCHEMA => {

@@ -1,36 +1,52 @@
-//! Decodes the bytes of a text file: UTF-8 with or without a byte order mark, UTF-16, and Latin-1.
+//! Turns the bytes of a text file into text. A file is UTF-8, unless it begins with the byte order mark of UTF-16.
 
 use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::UTF_8;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use thiserror::Error;
 
 /// Editors on Windows write it at the start of a file in UTF-8.
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
-/// Number of characters by which UTF-16 without a byte order mark is recognized.
-const CHARACTERS_LOOKED_AT: usize = 64;
 
-/// A file contains a zero byte, which no text does.
+/// Why the bytes of a file are no text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-#[error("the file is binary, not text")]
-pub struct Binary;
+pub enum EncodingError {
+    #[error(
+        "the file is binary, or UTF-16 without a byte order mark; if it is a text, save it as UTF-8"
+    )]
+    ZeroByte,
+    #[error("line {line} is not valid {encoding}; save the file as UTF-8")]
+    Invalid { line: usize, encoding: &'static str },
+}
 
-/// Returns the text of a file without its byte order mark. Bytes that are not UTF-8 count as Latin-1, in the variant of Windows, so one such
-/// comment does not change the rest of a file. If all lines end with a carriage return only, they get a line feed instead.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Binary> {
-    let text = match utf16_of(bytes) {
-        Some(encoding) => encoding.decode_with_bom_removal(bytes).0,
-        None => utf8_or_latin1(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)),
-    };
+/// Returns the text of a whole file without its byte order mark. If all lines end with a carriage return only, they get a line feed
+/// instead.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
+    let (text, encoding, has_errors) = UTF_8.decode(bytes);
+    let text = with_line_feeds(text);
     if text.contains('\0') {
-        return Err(Binary);
+        return Err(EncodingError::ZeroByte);
     }
-    Ok(match has_carriage_returns_only(text.as_bytes()) {
-        true => text.replace('\r', "\n").into(),
-        false => text,
-    })
+    if has_errors {
+        let valid_start = text.split(char::REPLACEMENT_CHARACTER).next();
+        return Err(EncodingError::Invalid {
+            line: 1 + count_line_feeds(valid_start.unwrap_or_default().as_bytes()),
+            encoding: encoding.name(),
+        });
+    }
+    Ok(text)
+}
+
+/// Like [`decode`], for the first bytes of a file, from which its kind is recognized. They may end within a character, and invalid
+/// bytes are replaced, so that the reader for that kind gets to report them. Returns `None` for a file with a zero byte.
+pub fn decode_start(begin: &[u8]) -> Option<Cow<'_, str>> {
+    let (text, ..) = UTF_8.decode(begin);
+    if text.contains('\0') {
+        return None;
+    }
+    Some(with_line_feeds(text))
 }
 
 /// Like [`decode`], for a file of any size. Bytes that are not UTF-8 stay as they are, because they may belong to keys. Also returns the
@@ -39,26 +55,58 @@ pub fn decoded(
     bytes: Box<dyn BufRead + Send>,
     length: u64,
 ) -> io::Result<(Vec<u8>, Box<dyn BufRead + Send>)> {
-    let split = |mut bytes: Box<dyn BufRead + Send>| {
-        let mut begin = Vec::new();
-        let read = bytes.by_ref().take(length).read_to_end(&mut begin);
-        read.map(|_| (begin, bytes))
-    };
-    let (mut begin, mut rest) = split(bytes)?;
-    if let Some(encoding) = utf16_of(&begin) {
-        let mut decoder = DecodeReaderBytesBuilder::new();
-        let decoder = decoder.encoding(Some(encoding));
-        let decoder = decoder.build(Cursor::new(begin).chain(rest));
-        (begin, rest) = split(Box::new(BufReader::new(decoder)))?;
-    }
-    if begin.starts_with(BYTE_ORDER_MARK) {
-        begin.drain(..BYTE_ORDER_MARK.len());
-    }
-    if has_carriage_returns_only(&begin) {
+    let mut text = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(bytes);
+    let mut begin = Vec::new();
+    text.by_ref().take(length).read_to_end(&mut begin)?;
+    let rest: Box<dyn Read + Send> = if has_carriage_returns_only(&begin) {
         to_line_feeds(&mut begin);
-        rest = Box::new(BufReader::new(WithLineFeeds(rest)));
+        Box::new(WithLineFeeds(text))
+    } else {
+        Box::new(text)
+    };
+    let all = Cursor::new(begin.clone()).chain(BufReader::new(rest));
+    Ok((begin, Box::new(all)))
+}
+
+/// A reader for a [decoded] file that has no keys. It fails with an [`EncodingError`] at the first byte that is not UTF-8.
+pub struct Utf8Only<R> {
+    bytes: R,
+    /// Between two reads, the start of a character that the next read completes.
+    unchecked: Vec<u8>,
+    line: usize,
+}
+
+impl<R> Utf8Only<R> {
+    pub fn new(bytes: R) -> Self {
+        Self {
+            bytes,
+            unchecked: Vec::new(),
+            line: 1,
+        }
     }
-    Ok((begin.clone(), Box::new(Cursor::new(begin).chain(rest))))
+}
+
+impl<R: Read> Read for Utf8Only<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.bytes.read(buffer)?;
+        let is_at_end = read == 0 && !buffer.is_empty();
+        self.unchecked.extend_from_slice(&buffer[..read]);
+        let error = str::from_utf8(&self.unchecked).err();
+        let valid = error.map_or(self.unchecked.len(), |error| error.valid_up_to());
+        self.line += count_line_feeds(&self.unchecked[..valid]);
+        self.unchecked.drain(..valid);
+        if error.is_some_and(|error| is_at_end || error.error_len().is_some()) {
+            let error = EncodingError::Invalid {
+                line: self.line,
+                encoding: UTF_8.name(),
+            };
+            return Err(io::Error::new(io::ErrorKind::InvalidData, error));
+        }
+        Ok(read)
+    }
 }
 
 struct WithLineFeeds<R>(R);
@@ -76,25 +124,11 @@ fn to_line_feeds(text: &mut [u8]) {
     returns.for_each(|byte| *byte = b'\n');
 }
 
-pub fn is_utf16(begin: &[u8]) -> bool {
-    utf16_of(begin).is_some()
-}
-
-/// Returns the byte order of a file that begins like a text in UTF-16, in which PowerShell saves the output of programs.
-fn utf16_of(begin: &[u8]) -> Option<&'static Encoding> {
-    let (pairs, _) = begin.as_chunks::<2>();
-    let pairs = pairs.get(..CHARACTERS_LOOKED_AT).unwrap_or(pairs);
-    let is_latin = |low: u8, high: u8| high == 0 && (low >= b' ' || low.is_ascii_whitespace());
-    let mostly = |is_it: &dyn Fn(&&[u8; 2]) -> bool| {
-        pairs.len() > 1 && pairs.iter().filter(is_it).count() * 4 > pairs.len() * 3
-    };
-    match begin {
-        [0xff, 0xfe, ..] => Some(UTF_16LE),
-        [0xfe, 0xff, ..] => Some(UTF_16BE),
-        _ if mostly(&|[low, high]| is_latin(*low, *high)) => Some(UTF_16LE),
-        _ if mostly(&|[high, low]| is_latin(*low, *high)) => Some(UTF_16BE),
-        _ => None,
+fn with_line_feeds(text: Cow<'_, str>) -> Cow<'_, str> {
+    if has_carriage_returns_only(text.as_bytes()) {
+        return text.replace('\r', "\n").into();
     }
+    text
 }
 
 /// Whether lines end as Excel for the Mac can save them.
@@ -102,41 +136,53 @@ fn has_carriage_returns_only(text: &[u8]) -> bool {
     !text.contains(&b'\n') && text.contains(&b'\r')
 }
 
-fn utf8_or_latin1(bytes: &[u8]) -> Cow<'_, str> {
-    if let Ok(text) = std::str::from_utf8(bytes) {
-        return text.into();
-    }
-    let mut text = String::with_capacity(bytes.len());
-    for chunk in bytes.utf8_chunks() {
-        text.push_str(chunk.valid());
-        text.push_str(&WINDOWS_1252.decode_without_bom_handling(chunk.invalid()).0);
-    }
-    text.into()
+fn count_line_feeds(text: &[u8]) -> usize {
+    text.iter().filter(|byte| **byte == b'\n').count()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const TEXT: &str = "name: größe\nprice: 5 €\n";
+
+    fn utf16(text: &str, order: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(order).collect()
+    }
+
     #[test]
     fn all_encodings_give_the_same_text() {
-        let text = "name: größe\nprice: 5 €\n";
-        let marked = format!("\u{feff}{text}");
-        let utf16 = |text: &str, order: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            text.encode_utf16().flat_map(order).collect()
-        };
+        let marked = format!("\u{feff}{TEXT}");
         for bytes in [
-            text.into(),
+            TEXT.into(),
             marked.clone().into_bytes(),
             utf16(&marked, u16::to_le_bytes),
             utf16(&marked, u16::to_be_bytes),
-            utf16(text, u16::to_le_bytes),
-            utf16(text, u16::to_be_bytes),
-            b"name: gr\xf6\xdfe\nprice: 5 \x80\n".to_vec(),
-            b"name: gr\xc3\xb6\xc3\x9fe\nprice: 5 \x80\n".to_vec(),
-            text.replace('\n', "\r").into_bytes(),
+            TEXT.replace('\n', "\r").into_bytes(),
         ] {
-            assert_eq!(decode(&bytes).unwrap(), text, "{bytes:?}");
+            assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:?}");
+            for cut in 3..bytes.len() {
+                let start = decode_start(&bytes[..cut]).unwrap();
+                assert!(
+                    TEXT.starts_with(start.trim_end_matches('\u{fffd}')),
+                    "{start}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn invalid_bytes_are_reported_with_their_line() {
+        for (bytes, line, encoding) in [
+            (&b"gr\xf6\xdfe\n"[..], 1, "UTF-8"),
+            (b"gr\xc3\xb6\xc3\x9fe\r\n\r\n5 \x80\r\n", 3, "UTF-8"),
+            (b"a\r5 \x80\r", 2, "UTF-8"),
+            (b"\xff\xfea\0\n\0z", 2, "UTF-16LE"),
+        ] {
+            assert_eq!(
+                decode(bytes),
+                Err(EncodingError::Invalid { line, encoding })
+            );
         }
     }
 
@@ -144,8 +190,7 @@ mod tests {
     fn a_stream_is_decoded_beyond_its_first_bytes() {
         let text = "größe\n".repeat(100);
         let saved = format!("\u{feff}{}", text.replace('\n', "\r"));
-        let utf16 = saved.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in [utf16, saved.into_bytes()] {
+        for bytes in [utf16(&saved, u16::to_le_bytes), saved.into_bytes()] {
             let (begin, all) = decoded(Box::new(Cursor::new(bytes)), 15).unwrap();
             assert!(begin.starts_with("größe\n".as_bytes()));
             assert_eq!(io::read_to_string(all).unwrap(), text);
@@ -153,8 +198,38 @@ mod tests {
     }
 
     #[test]
+    fn a_stream_keeps_the_bytes_of_keys() {
+        for mark in [&[], BYTE_ORDER_MARK] {
+            let bytes = [mark, b"gr\xf6\xdfe\n"].concat();
+            let (begin, _) = decoded(Box::new(Cursor::new(bytes)), 99).unwrap();
+            assert_eq!(begin, b"gr\xf6\xdfe\n");
+        }
+    }
+
+    #[test]
+    fn a_checked_stream_may_be_cut_within_a_character() {
+        let (first, second) = TEXT.as_bytes().split_at(9);
+        let text = io::read_to_string(Utf8Only::new(first.chain(second)));
+        assert_eq!(text.unwrap(), TEXT);
+        for end in [&b"\xf6\n"[..], b"\xc3"] {
+            let error = io::read_to_string(Utf8Only::new(TEXT.as_bytes().chain(end))).unwrap_err();
+            assert!(
+                error.to_string().starts_with("line 3 is not valid UTF-8"),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
     fn binary_files_are_no_text() {
-        assert_eq!(decode(b"\x1f\x8b\x08\0\0\0\0\0"), Err(Binary));
-        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(Binary), "UTF-32");
+        for bytes in [
+            b"\x1f\x8b\x08\0\0\0\0\0".to_vec(),
+            b"\xff\xfe\0\0a\0\0\0".to_vec(),
+            utf16(TEXT, u16::to_le_bytes),
+            utf16(TEXT, u16::to_be_bytes),
+        ] {
+            assert_eq!(decode(&bytes), Err(EncodingError::ZeroByte));
+            assert_eq!(decode_start(&bytes), None);
+        }
     }
 }

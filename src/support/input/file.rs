@@ -7,7 +7,7 @@ use std::sync::{LazyLock, Mutex};
 use tempfile::SpooledTempFile;
 use thiserror::Error;
 
-use super::encoding::decode;
+use super::encoding::{EncodingError, decode};
 use crate::threads::locked;
 
 /// A longer standard input is kept in a temporary file.
@@ -32,8 +32,8 @@ pub enum TextError {
         limit: usize,
         kind: &'static str,
     },
-    #[error("{name} is not a text file; give {kind}, saved as text")]
-    Binary { name: String, kind: &'static str },
+    #[error("{name}: {reason}")]
+    Encoding { name: String, reason: EncodingError },
 }
 
 /// Whether a path on the command line stands for the standard input.
@@ -88,7 +88,7 @@ pub fn read_text(path: &Path, limit: usize, kind: &'static str) -> Result<String
     }
     match decode(&bytes) {
         Ok(text) => Ok(text.into_owned()),
-        Err(_) => Err(TextError::Binary { name, kind }),
+        Err(reason) => Err(TextError::Encoding { name, reason }),
     }
 }
 
@@ -99,10 +99,10 @@ mod tests {
     #[test]
     fn a_file_may_have_as_many_bytes_as_the_limit() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, b"gr\xf6\xdfe").unwrap();
-        assert_eq!(read_text(file.path(), 5, "a list").unwrap(), "größe");
-        let error = read_text(file.path(), 4, "a list").unwrap_err();
-        assert!(matches!(error, TextError::TooLarge { limit: 4, .. }));
+        std::fs::write(&file, "größe").unwrap();
+        assert_eq!(read_text(file.path(), 7, "a list").unwrap(), "größe");
+        let error = read_text(file.path(), 6, "a list").unwrap_err();
+        assert!(matches!(error, TextError::TooLarge { limit: 6, .. }));
     }
 
     #[test]

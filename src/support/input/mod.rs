@@ -5,12 +5,13 @@ pub mod date;
 mod encoding;
 mod file;
 pub mod heading;
+pub mod layout;
 pub mod number;
 pub mod opened;
 pub mod table;
 pub mod units;
 
-pub use encoding::{BYTE_ORDER_MARK, decode, decoded, is_utf16};
+pub use encoding::{BYTE_ORDER_MARK, EncodingError, Utf8Only, decode, decode_start, decoded};
 pub use file::{is_stdin, open, read_text};
 
 /// An error in the arguments or in a file of the user. The text says where the error is and what to write instead. The

@@ -5,12 +5,8 @@ use std::ops::Range;
 use csv::StringRecord;
 
 use super::cell::decimal_mark;
+use super::layout::{self, SEPARATORS, is_fence};
 use super::number::DecimalMark;
-
-/// Spreadsheets in countries with a decimal comma use semicolons.
-const SEPARATORS: [u8; 3] = *b";\t,";
-/// Number of rows among which the headings are searched, because there may be titles, details of an export or `sep=;` above them.
-pub const ROWS_TO_HEADINGS_MAX: usize = 20;
 
 /// A row that is not empty. Empty cells at its end are left out.
 #[derive(Debug)]
@@ -34,40 +30,46 @@ pub struct Table {
 impl Table {
     /// Reads the table below the first row that `are_headings` accepts.
     pub fn with_headings(text: &str, are_headings: impl Fn(&[String]) -> bool) -> Option<Self> {
-        SEPARATORS.into_iter().find_map(|separator| {
-            let mut rows = rows(text, separator);
-            let candidates = rows.by_ref().take(ROWS_TO_HEADINGS_MAX);
-            let mut candidates = candidates.map(|row| row.texts());
-            let mut headings = candidates.find(|cells| are_headings(cells))?;
-            let mut rows = rows.filter(|row| !row.is_comment()).peekable();
-            if let Some(units) = rows
-                .peek()
-                .filter(|row| are_units(row.cells.as_slice().as_bytes()))
-            {
-                let mut with_units = headings.clone();
-                append_units(&mut with_units, &units.texts());
-                if are_headings(&with_units) {
-                    headings = with_units;
-                    rows.next();
-                }
+        let found = layout::find_headings(text.as_bytes(), SEPARATORS, |rows, index| {
+            let mut cells = layout::texts(&rows[index]);
+            while cells.pop_if(|cell| cell.is_empty()).is_some() {}
+            are_headings(&cells).then_some(())
+        })?;
+        let mut rows = rows(text, found.separator);
+        let mut headings = rows.find(|row| row.bytes.start >= found.offset)?.texts();
+        let mut rows = rows.filter(|row| !row.is_comment()).peekable();
+        if let Some(units) = rows
+            .peek()
+            .filter(|row| are_units(row.cells.as_slice().as_bytes()))
+        {
+            let mut with_units = headings.clone();
+            append_units(&mut with_units, &units.texts());
+            if are_headings(&with_units) {
+                headings = with_units;
+                rows.next();
             }
-            Some(Self {
-                separator,
-                headings,
-                rows: rows.collect(),
-            })
+        }
+        Some(Self {
+            separator: found.separator,
+            headings,
+            rows: rows.collect(),
         })
     }
 
     /// Reads all rows of a table whose separator is in its first row.
     pub fn without_headings(text: &str) -> Self {
-        let content = |separator| rows(text, separator).filter(|row| !row.is_comment());
-        let separates = |one: &u8| content(*one).next().is_some_and(|row| row.cells.len() > 1);
-        let separator = SEPARATORS.into_iter().find(separates).unwrap_or(b',');
+        let separator = layout::find_separator(text.as_bytes(), SEPARATORS, |rows, separator| {
+            let first = rows.iter().find(|row| !is_remark(row.as_slice()))?;
+            let is_separated = first.iter().skip(1).any(|cell| !cell.is_empty());
+            // Beside another separator, a comma is a decimal mark.
+            is_separated.then_some(separator != b',')
+        });
         Self {
             separator,
             headings: Vec::new(),
-            rows: content(separator).collect(),
+            rows: rows(text, separator)
+                .filter(|row| !row.is_comment())
+                .collect(),
         }
     }
 
@@ -94,9 +96,13 @@ impl Row {
     }
 
     fn is_comment(&self) -> bool {
-        let text = self.cells.as_slice();
-        text.starts_with('#') || text.starts_with("sep=") || is_fence(text.as_bytes())
+        is_remark(self.cells.as_slice().as_bytes())
     }
+}
+
+/// Whether a row that begins like this is a comment, or meant for another program.
+fn is_remark(row: &[u8]) -> bool {
+    row.starts_with(b"#") || row.starts_with(b"sep=") || is_fence(row)
 }
 
 /// Words that tables contain instead of a missing number.
@@ -119,11 +125,6 @@ const NO_NUMBER: [&str; 12] = [
 pub fn is_blank(cell: &[u8]) -> bool {
     let is_it = |word: &&str| cell.eq_ignore_ascii_case(word.as_bytes());
     cell.is_empty() || NO_NUMBER.iter().any(is_it)
-}
-
-/// Whether a line begins or ends a block of code in Markdown, which is often copied together with the block.
-pub fn is_fence(line: &[u8]) -> bool {
-    line.starts_with(b"```")
 }
 
 /// If `text` has a table of Markdown, returns its cells with tabs between them. All other lines are empty, so that they still count.

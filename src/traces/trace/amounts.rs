@@ -1,7 +1,7 @@
 //! Reads the sizes, TTLs and counts in a table, with the unit in the cell or in the heading.
 
 use super::columns::{bytes_per, time_per};
-use super::fault::shown;
+use super::fault::{cell_text, shown};
 use cachebench_support::input::cell::{Number, NumberError, decimal_mark};
 use cachebench_support::input::heading;
 use cachebench_support::input::number::DecimalMark;
@@ -73,7 +73,7 @@ impl Amounts {
     }
 
     fn of_any(&self, cell: &[u8]) -> Result<Option<u64>, String> {
-        let text = std::str::from_utf8(cell).unwrap_or_default();
+        let text = cell_text(cell, self.what)?;
         match text.parse() {
             Ok(amount) if self.scale == 1.0 => Ok(Some(amount)),
             _ if is_blank(cell) => Ok(None),

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use csv::ByteRecord;
 
-use super::csv_layout::{SEPARATORS, is_figure, rows, texts};
+use super::csv_layout::is_figure;
 use super::{Columns, clock_column};
 use cachebench_support::input::heading::{self, no_unit};
-use cachebench_support::input::table::ROWS_TO_HEADINGS_MAX;
+use cachebench_support::input::layout::{TRACE_SEPARATORS, find_headings, texts};
 use cachebench_workload::{bytes, duration};
 
 const KEY: [&str; 11] = [
@@ -36,39 +36,27 @@ const OPERATION: [&str; 5] = ["op", "operation", "command", "cmd", "method"];
 
 /// Returns the columns of a table whose headings name at least that of the keys.
 pub(super) fn in_headings(sample: &[u8]) -> Option<Columns> {
-    let found = SEPARATORS.iter().filter_map(|separator| {
-        let rows = rows(sample, *separator);
-        let mut pairs = rows
-            .iter()
-            .zip(rows.iter().skip(1))
-            .zip(1..)
-            .take(ROWS_TO_HEADINGS_MAX);
-        let mut widths: Vec<usize> = rows
-            .iter()
-            .skip(rows.len() / 2)
-            .map(ByteRecord::len)
-            .collect();
-        widths.sort_unstable();
-        let width = *widths.get(widths.len() / 2)?;
-        pairs.find_map(|((row, next), below)| {
-            // A title may contain the word `key`, and a list of keys the key `id`.
-            let fits = match width {
-                1 => {
-                    row.len() == 1
-                        && Some(row) == rows.first()
-                        && !rows.iter().skip(1).any(|other| other == row)
-                }
-                _ => row.len() >= width || row.len() > 1 && row.len() == next.len(),
-            };
-            let are_names = fits && !row.iter().any(is_figure);
-            let columns = are_names.then(|| of(&texts(row), rows.get(below..)?))??;
-            // Spaces also stand around other separators, and within headings.
-            Some(((row.len() > 1 && *separator != b' ', row.len()), columns))
-        })
+    let found = find_headings(sample, TRACE_SEPARATORS, |rows, index| {
+        if !can_be_headings(rows, index) {
+            return None;
+        }
+        of(&texts(&rows[index]), &rows[index + 1..])
     });
-    found
-        .max_by_key(|(rating, _)| *rating)
-        .map(|(_, columns)| columns)
+    Some(found?.columns)
+}
+
+/// A title may contain the word `key`, and a list of keys the key `id`, so headings must fit the rows below them.
+fn can_be_headings(rows: &[ByteRecord], index: usize) -> bool {
+    let [row, next, ..] = &rows[index..] else {
+        return false;
+    };
+    let mut widths = Vec::from_iter(rows[rows.len() / 2..].iter().map(ByteRecord::len));
+    widths.sort_unstable();
+    let fits = match widths[widths.len() / 2] {
+        1 => row.len() == 1 && index == 0 && !rows[1..].contains(row),
+        width => row.len() >= width || row.len() > 1 && row.len() == next.len(),
+    };
+    fits && !row.iter().any(is_figure)
 }
 
 fn of(headings: &[String], rows: &[ByteRecord]) -> Option<Columns> {

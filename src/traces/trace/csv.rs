@@ -3,7 +3,7 @@
 use csv::ByteRecord;
 
 use super::amounts::{Amounts, whole};
-use super::csv_layout::Layout;
+use super::csv_layout::{Layout, check_encoding};
 use super::decompress::Gap;
 use super::operation::{Dialect, named, of_command};
 use super::rows::{Cells, Rows};
@@ -70,6 +70,7 @@ impl Records {
         let notation = columns.time_unit;
         let layout = Layout::found(text.sample(), columns)?;
         let (headings, requests) = layout.split(text.sample());
+        check_encoding(&headings, text.sample())?;
         let column = |place: Option<usize>| {
             let heading = place.and_then(|place| headings.get(place));
             let cells = requests.iter().filter_map(|row| cell(row, place));

@@ -1,18 +1,17 @@
-//! Detects the layout of a table from its first lines: the separator, a header line, and the meaning of the columns.
+//! Finds the columns of a trace in a table, and decides which of its first rows are requests.
 
 use csv::ByteRecord;
 
-use super::drawn_table::{is_footer, is_rule};
 use super::operation::{Dialect, named};
 use super::time::{instant, is_time};
 use super::{Columns, Fault, shown};
-use cachebench_support::input::table::{
-    ROWS_TO_HEADINGS_MAX, append_units, are_units, is_blank, is_fence,
+use cachebench_support::input::layout::{
+    ROWS_TO_HEADINGS_MAX, TRACE_SEPARATORS, find_headings, find_separator, is_comment, is_quoted,
+    rows, texts,
 };
+use cachebench_support::input::table::{append_units, are_units, is_blank};
 use cachebench_support::input::{decode, heading};
 
-/// Possible separators of columns. The first one is used if all of them fit the lines equally well.
-pub(super) const SEPARATORS: [u8; 5] = *b"\t;|, ";
 /// The name of the column in CacheLib's traces that says how often a row is repeated.
 const REPEATS: &str = "op_count";
 
@@ -127,24 +126,20 @@ impl Layout {
             let places = places(columns, number).ok_or_else(|| missing(sample, columns))?;
             return Ok(Self::placed(sample, places));
         }
-        let named = SEPARATORS.iter().filter_map(|separator| {
-            let rows = rows(sample, *separator);
-            let mut candidates = rows.iter().take(ROWS_TO_HEADINGS_MAX).zip(1..);
-            candidates.find_map(|(header, headers)| {
-                let place = |column: &str| place(header, column);
-                let places = places(columns, place)?;
-                let units = rows.get(headers).filter(|row| is_units(row, &places));
-                let layout = Self {
-                    separator: *separator,
-                    headers: headers + usize::from(units.is_some()),
-                    places,
-                };
-                Some((header.len(), layout))
-            })
+        let found = find_headings(sample, TRACE_SEPARATORS, |rows, index| {
+            let places = places(columns, |column| place(&rows[index], column))?;
+            let has_units = rows
+                .get(index + 1)
+                .is_some_and(|row| is_units(row, &places));
+            Some((index + 1 + usize::from(has_units), places))
         });
-        // With a wrong separator, the whole line is one heading, which may begin with the name of a column.
-        let named = named.min_by_key(|(width, _)| *width == 1);
-        Ok(named.ok_or_else(|| missing(sample, columns))?.1)
+        let found = found.ok_or_else(|| missing(sample, columns))?;
+        let (headers, places) = found.columns;
+        Ok(Self {
+            separator: found.separator,
+            headers,
+            places,
+        })
     }
 
     /// Detects the separator of a table with known column positions. Keys may contain other separators. So only
@@ -152,9 +147,8 @@ impl Layout {
     /// and the most plausible one is chosen.
     fn placed(sample: &[u8], places: Places) -> Self {
         let is_title = |row: &ByteRecord| row.len() == 1 && places.columns(true) > 1;
-        let fits = |separator: &&u8| {
-            let mut rows = rows(sample, **separator);
-            rows.retain(|row| !is_comment(row));
+        let separator = find_separator(sample, TRACE_SEPARATORS, |all_rows, _| {
+            let mut rows = Vec::from_iter(all_rows.iter().filter(|row| !is_comment(row)));
             let titles = rows
                 .iter()
                 .take(ROWS_TO_HEADINGS_MAX)
@@ -163,14 +157,12 @@ impl Layout {
             let separated = rows.iter().filter(|row| row.len() > 1).count();
             // The middle row is checked, because the first one may be a header and the last one may be incomplete.
             let row = rows.get(rows.len() / 2);
-            separated * 10 >= rows.len() * 9
+            let fits = separated * 10 >= rows.len() * 9
                 && row.is_some_and(|row| {
                     row.len() >= places.columns(false) && has_figures(row, &places)
-                })
-        };
-        let likeness = |separator: &&u8| likeness(&rows(sample, **separator), &places);
-        let fitting = SEPARATORS.iter().rev().filter(fits);
-        let separator = fitting.max_by_key(likeness).copied().unwrap_or(b',');
+                });
+            fits.then(|| likeness(all_rows, &places))
+        });
         let rows = rows(sample, separator);
         let is_table = rows.get(rows.len() / 2).is_some_and(|row| row.len() > 1);
         let comments = rows
@@ -212,61 +204,6 @@ impl Layout {
             "the column `op_count` (repetitions per row) is ignored and every row is sent once; to use it, write columns: { count: op_count } or format: kvcache".to_owned()
         })
     }
-}
-
-fn is_quoted(separator: u8) -> bool {
-    !matches!(separator, b'\t' | b' ')
-}
-
-/// Returns a CSV reader for tables with this separator.
-pub(super) fn reader<R: std::io::Read>(bytes: R, separator: u8) -> csv::Reader<R> {
-    csv::ReaderBuilder::new()
-        .delimiter(separator)
-        .quoting(is_quoted(separator))
-        .has_headers(false)
-        .flexible(true)
-        .from_reader(bytes)
-}
-
-/// Removes the spaces around cells, and the empty cells that several spaces between two columns give.
-pub(super) fn trim(row: &mut ByteRecord, separator: u8) {
-    // Trimming copies the row, and few need it.
-    if row.iter().any(|cell| cell.trim_ascii().len() < cell.len()) {
-        row.trim();
-    }
-    if separator == b' ' && row.iter().any(<[u8]>::is_empty) {
-        *row = row.iter().filter(|cell| !cell.is_empty()).collect();
-    }
-}
-
-pub(super) fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
-    let rows = reader(sample, separator).into_byte_records();
-    rows.map_while(Result::ok)
-        .map(|mut row| {
-            trim(&mut row, separator);
-            row
-        })
-        .filter(|row| !is_empty(row, separator))
-        .collect()
-}
-
-/// Whether a row has no content. Spreadsheets write rows of separators below and between tables.
-pub(super) fn is_empty(row: &ByteRecord, separator: u8) -> bool {
-    let text = row.as_slice();
-    text.is_empty()
-        || is_fence(text)
-        || is_rule(text)
-        || is_footer((row.iter(), row.len()), text, separator)
-}
-
-pub(super) fn texts(row: &ByteRecord) -> Vec<String> {
-    let text = |cell| {
-        decode(cell)
-            .unwrap_or_default()
-            .trim_matches('"')
-            .to_owned()
-    };
-    row.iter().map(text).collect()
 }
 
 /// Whether the row below the headings contains units, such as `ms,,bytes`, or types, such as `DateTime,String,UInt32`.
@@ -322,10 +259,6 @@ fn place(header: &ByteRecord, column: &str) -> Option<usize> {
     place.filter(|place| *place < header.len())
 }
 
-fn is_comment(row: &ByteRecord) -> bool {
-    row.get(0).is_some_and(|cell| cell.starts_with(b"#"))
-}
-
 pub(super) fn is_figure(cell: &[u8]) -> bool {
     std::str::from_utf8(cell).is_ok_and(|cell| cell.parse::<f64>().is_ok() || is_time(cell))
 }
@@ -369,13 +302,30 @@ fn begins_with_names(rows: &[ByteRecord], places: &Places) -> bool {
     !first.iter().any(is_figure) && second.iter().any(is_figure)
 }
 
+/// Refuses headings that are not UTF-8, because a unit such as `µs` would be misread. Keys may have any bytes.
+pub(super) fn check_encoding(headings: &[String], sample: &[u8]) -> Result<(), Fault> {
+    if headings
+        .iter()
+        .any(|heading| heading.contains(char::REPLACEMENT_CHARACTER))
+    {
+        decode(sample).map_err(|error| Fault::malformed(0, error.to_string()))?;
+    }
+    Ok(())
+}
+
 /// Returns the error for a table without one of the columns that the workload specifies.
 fn missing(sample: &[u8], columns: &Columns) -> Fault {
-    let separated = SEPARATORS.iter().map(|separator| rows(sample, *separator));
-    let header = separated
-        .filter_map(|rows| rows.into_iter().next())
-        .max_by_key(ByteRecord::len)
+    let separator = find_separator(sample, TRACE_SEPARATORS, |rows, separator| {
+        let width = rows.first()?.len();
+        Some((width > 1 && separator != b' ', width))
+    });
+    let header = rows(sample, separator)
+        .into_iter()
+        .next()
         .unwrap_or_default();
+    if let Err(fault) = check_encoding(&texts(&header), sample) {
+        return fault;
+    }
     let absent = given(columns).find(|column| place(&header, column).is_none());
     let there: Vec<_> = header.iter().map(shown).collect();
     let what = format!(

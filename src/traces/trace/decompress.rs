@@ -3,7 +3,7 @@
 use std::io::{self, BufRead, BufReader, Cursor, Read, Seek};
 use std::ops::Range;
 
-use xz4rust::{XzDecoder, XzError};
+use lzma_rust2::{XzReader, lzma2_get_memory_usage};
 
 use super::fault::Fault;
 use cachebench_support::words::monitor_risk;
@@ -17,7 +17,7 @@ const GAP_LINES_MAX: u32 = 1 << 21;
 /// Number of bytes to read for detecting the type of a file. The signature of a tar archive is at byte 257.
 const BEGIN: u64 = 512;
 /// Maximum dictionary size in bytes of an xz file, twice that of the strongest preset.
-const XZ_DICTIONARY_MAX: usize = 128 << 20;
+const XZ_DICTIONARY_MAX: u32 = 128 << 20;
 /// Maximum window size of a zstd file as a power of two, as written by `zstd --long=31`.
 const ZSTD_WINDOW_LOG_MAX: u32 = 31;
 
@@ -56,7 +56,12 @@ pub fn decompressed(
         Compression::Gzip => Box::new(Decompressed::new(flate2::bufread::MultiGzDecoder::new(
             whole,
         ))),
-        Compression::Xz => Box::new(Decompressed::new(Xz::new(whole))),
+        Compression::Xz => {
+            let memory_kib = lzma2_get_memory_usage(XZ_DICTIONARY_MAX);
+            Box::new(Decompressed::new(XzReader::new_mem_limit(
+                whole, true, memory_kib,
+            )))
+        }
         Compression::Bzip2 => Box::new(Decompressed::new(bzip2::bufread::MultiBzDecoder::new(
             whole,
         ))),
@@ -111,8 +116,13 @@ impl<R: Read> BufRead for Decompressed<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         let offset = self.offset;
         self.bytes.fill_buf().map_err(|error| {
-            if error.kind() == io::ErrorKind::Unsupported {
-                return error;
+            // Only the decoder of xz reports this kind.
+            if error.kind() == io::ErrorKind::OutOfMemory {
+                let what = format!(
+                    "the dictionary of the xz file does not fit into {} MiB; decompress the file with xz -d",
+                    XZ_DICTIONARY_MAX >> 20
+                );
+                return io::Error::new(io::ErrorKind::Unsupported, what);
             }
             let what = format!("{error} at byte {offset} of the decompressed data");
             io::Error::new(error.kind(), what)
@@ -122,73 +132,6 @@ impl<R: Read> BufRead for Decompressed<R> {
     fn consume(&mut self, bytes: usize) {
         self.offset += bytes as u64;
         self.bytes.consume(bytes);
-    }
-}
-
-/// A reader for xz files, which may consist of several streams with zeros between them.
-struct Xz<R> {
-    packed: R,
-    decoder: Box<XzDecoder<'static>>,
-    /// Whether the reader has reached the end of one stream of the xz file and has not started the next.
-    is_between: bool,
-}
-
-impl<R: BufRead> Xz<R> {
-    fn new(packed: R) -> Self {
-        let first = xz4rust::DICT_SIZE_PROFILE_6;
-        Self {
-            packed,
-            decoder: XzDecoder::in_heap_with_alloc_dict_size(first, XZ_DICTIONARY_MAX),
-            is_between: false,
-        }
-    }
-
-    /// Skips the zeros after a stream of an xz file. Returns whether another stream follows.
-    fn begin_next(&mut self) -> io::Result<bool> {
-        loop {
-            let rest = self.packed.fill_buf()?;
-            let (zeros, length) = (
-                rest.iter().take_while(|byte| **byte == 0).count(),
-                rest.len(),
-            );
-            self.packed.consume(zeros);
-            if zeros < length {
-                self.decoder.reset();
-                self.is_between = false;
-                return Ok(true);
-            }
-            if length == 0 {
-                return Ok(false);
-            }
-        }
-    }
-}
-
-impl<R: BufRead> Read for Xz<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while !buffer.is_empty() {
-            if self.is_between && !self.begin_next()? {
-                break;
-            }
-            let packed = self.packed.fill_buf()?;
-            if packed.is_empty() {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            let step = self.decoder.decode(packed, buffer);
-            let step = step.map_err(|error| match error {
-                XzError::Sha256NotSupported => io::Error::new(
-                    io::ErrorKind::Unsupported,
-                    "the file has SHA-256 checksums, which cachebench does not support; decompress it with xz -d",
-                ),
-                other => io::Error::new(io::ErrorKind::InvalidData, other),
-            })?;
-            self.packed.consume(step.input_consumed());
-            self.is_between = step.is_end_of_stream();
-            if step.output_produced() > 0 {
-                return Ok(step.output_produced());
-            }
-        }
-        Ok(0)
     }
 }
 

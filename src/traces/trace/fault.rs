@@ -18,6 +18,16 @@ impl From<std::io::Error> for Fault {
     }
 }
 
+/// Returns the text of a cell that is no key. `what` names its column.
+pub(super) fn cell_text<'a>(cell: &'a [u8], what: &str) -> Result<&'a str, String> {
+    str::from_utf8(cell).map_err(|_| {
+        format!(
+            "the {what} {} is not valid UTF-8; save the file as UTF-8",
+            shown(cell)
+        )
+    })
+}
+
 const SHOWN_BYTES_MAX: usize = 60;
 
 /// Returns the start of a text from a trace in quotes, for an error message, without passwords and whole ids.

@@ -1,7 +1,7 @@
 //! Reads traces, which are files with recorded traffic, one request at a time and with constant memory,
 //! unless [`survey`] has to sort them.
 //!
-//! There is one file per trace format. [`csv_layout`] detects the layout of tables, [`time`] parses times in any unit,
+//! There is one file per trace format. [`csv_layout`] finds the columns of tables, [`time`] parses times in any unit,
 //! and [`decompress`] detects compression. An invalid record is an error that names the file, the record number and the
 //! byte offset. Lines that are no requests, such as the messages of redis-cli in a MONITOR log, are skipped and counted.
 

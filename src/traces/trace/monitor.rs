@@ -13,7 +13,7 @@ use super::survey::{Row, Steps};
 use super::text::{Text, lines};
 use super::{Action, Exchange, Fault, Reader, Request, SinceFirst, shown};
 use cachebench_model::command_table::Command;
-use cachebench_support::input::table::is_fence;
+use cachebench_support::input::layout::is_fence;
 use cachebench_support::words::counted;
 use clock::Clock;
 use line::{Head, WORDS_MAX, head, quoted, unwrapped};

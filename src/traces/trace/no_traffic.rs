@@ -1,6 +1,7 @@
 //! Recognizes files that people take for traffic although they list keys, counters or packets.
 
-use cachebench_support::input::decode;
+use cachebench_support::input::decode_start;
+use cachebench_support::input::layout::{SEPARATORS, find_headings, texts};
 use cachebench_support::words::monitor_risk;
 
 /// Those of pcap with microseconds and with nanoseconds, and that of pcapng. Each comes in both byte orders.
@@ -21,7 +22,24 @@ const MEMCACHED: &str = "the file is a list of keys or counters of memcached, no
 
 /// Says what a file that begins like this is, and what to bring instead.
 pub fn no_traffic(begin: &[u8]) -> Option<&'static str> {
-    packets(begin).or_else(|| decode(begin).ok()?.lines().find_map(of_line))
+    let Some(text) = decode_start(begin) else {
+        return packets(begin);
+    };
+    let table_of_keys = find_headings(text.as_bytes(), SEPARATORS, |rows, index| {
+        describes_keys(&texts(&rows[index])).then_some(REDIS_KEYS)
+    });
+    let table_of_keys = table_of_keys.map(|headings| headings.columns);
+    table_of_keys.or_else(|| text.lines().find_map(of_line))
+}
+
+/// Requests have no encoding, and no number of elements.
+fn describes_keys(headings: &[String]) -> bool {
+    let has = |name: &str| {
+        headings
+            .iter()
+            .any(|heading| heading.eq_ignore_ascii_case(name))
+    };
+    has("key") && has("type") && (has("encoding") || has("num_elements") || has("element_count"))
 }
 
 pub(super) fn packets(begin: &[u8]) -> Option<&'static str> {
@@ -33,17 +51,6 @@ pub(super) fn packets(begin: &[u8]) -> Option<&'static str> {
 
 fn of_line(line: &str) -> Option<&'static str> {
     let line = line.to_ascii_lowercase();
-    let cells = Vec::from_iter(
-        line.split([',', ';', '\t'])
-            .map(|cell| cell.trim_matches(['"', ' '])),
-    );
-    // Requests have no encoding, and no number of elements.
-    let describes_keys = ["key", "type"]
-        .iter()
-        .all(|heading| cells.contains(heading))
-        && ["encoding", "num_elements", "element_count"]
-            .iter()
-            .any(|heading| cells.contains(heading));
     let is_number = |word: &str| word.parse::<u64>().is_ok();
     match Vec::from_iter(line.split_whitespace())[..] {
         // redis-cli with --memkeys, --bigkeys, --hotkeys or --keystats
@@ -68,7 +75,7 @@ fn of_line(line: &str) -> Option<&'static str> {
         ["stat", name, value] if (name == "pid" || name.contains(':')) && is_number(value) => {
             Some(MEMCACHED)
         }
-        _ => describes_keys.then_some(REDIS_KEYS),
+        _ => None,
     }
 }
 

@@ -9,7 +9,8 @@ use super::{
     oracle_general, recorded,
 };
 use cachebench_model::plan::NumberedFormat;
-use cachebench_support::input::is_utf16;
+use cachebench_support::input::layout::{SEPARATORS, TRACE_SEPARATORS};
+use cachebench_support::input::{EncodingError, decode_start};
 use cachebench_support::words::monitor_risk;
 
 /// Number of decompressed bytes by which a binary format is recognized.
@@ -54,10 +55,13 @@ fn of(file: &str, mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault>
     if is_oracle_general {
         return Ok(Some(Format::OracleGeneral));
     }
-    if binary.contains(&0) && !is_utf16(binary) {
-        let what = "the file is binary, but its times and sizes are not those of the format oracle-general; convert it with \
-                    libCacheSim's traceConv, or give its format, such as --trace-format cache2k for keys of 4 bytes";
-        return Err(Fault::malformed(0, what.to_owned()));
+    if decode_start(binary).is_none() {
+        let what = format!(
+            "{}. If it is a binary trace, its times and sizes are not those of the format oracle-general; convert it with libCacheSim's \
+             traceConv, or give its format, such as --trace-format cache2k for keys of 4 bytes",
+            EncodingError::ZeroByte
+        );
+        return Err(Fault::malformed(0, what));
     }
     let text = text(Box::new(Cursor::new(begin).chain(bytes)))?;
     // Other tables have four numbers too.
@@ -104,7 +108,7 @@ fn of_text(text: &Text) -> Result<Option<Format>, &'static str> {
 }
 
 fn has_separator(line: &[u8]) -> bool {
-    line.iter().any(|byte| b",;|\t ".contains(byte))
+    line.iter().any(|byte| TRACE_SEPARATORS.contains(byte))
 }
 
 fn is_kvcache_header(line: &[u8]) -> bool {
@@ -200,10 +204,12 @@ pub(super) fn doubt_about_key_list(text: &Text) -> Option<String> {
             "check that it is the right file",
         ),
         Ok(Some(Format::Monitor)) => ("the output of MONITOR", "write format: monitor"),
-        Ok(format) if matches!(format, Some(Format::Csv(_))) || b",\t;".iter().any(is_table) => (
-            "a table",
-            "to use a single column, write format: csv and columns: { key: 1 } in a workload",
-        ),
+        Ok(format) if matches!(format, Some(Format::Csv(_))) || SEPARATORS.iter().any(is_table) => {
+            (
+                "a table",
+                "to use a single column, write format: csv and columns: { key: 1 } in a workload",
+            )
+        }
         Ok(_) => return None,
     };
     Some(format!(

@@ -7,11 +7,11 @@ use std::ops::Range;
 use csv::ByteRecord;
 use wide::u8x16;
 
-use super::csv_layout::{Layout, is_empty, reader, trim};
+use super::csv_layout::Layout;
 use super::decompress::{BUFFER_BYTES, Bytes, LONGEST_LINE};
-use super::drawn_table::{is_footer, is_in_rule};
 use super::fault::Fault;
 use super::time::is_same;
+use cachebench_support::input::layout::{is_empty, is_footer, is_in_rule, reader, trim};
 
 /// Maximum number of separators in a row, because each cell needs memory.
 const SEPARATORS_MAX: usize = 1 << 20;
@@ -366,8 +366,8 @@ impl Read for Feed {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::csv_layout::{SEPARATORS, rows};
     use super::*;
+    use cachebench_support::input::layout::{TRACE_SEPARATORS, rows};
 
     proptest! {
         #[test]
@@ -387,7 +387,7 @@ mod tests {
         #[test]
         fn rows_are_those_of_the_csv_reader(
             text in r#"(([a-c1é]{1,9}|"[a ,]{0,4}"|""|---|```|\(2 rows\)|[ !"]|)(,|,|,|\n|\n|\r\n|\r|)){0,60}"#,
-            separator in prop::sample::select(&SEPARATORS[..]),
+            separator in prop::sample::select(TRACE_SEPARATORS),
         ) {
             // Between tabs, only `Rows` knows quotes.
             let text = if separator == b'\t' { text.replace('"', "") } else { text };

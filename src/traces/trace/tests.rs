@@ -233,6 +233,30 @@ fn xz_and_bzip2_are_unpacked_to_their_end() {
     }
 }
 
+/// The lines `a` and `b` after `xz --check=sha256 --lzma2=dict=128MiB`.
+const XZ_WITH_SHA_256: &[u8] = b"\xfd\x37zXZ\x00\x00\x0a\xe1\xfb\x0c\xa1\x02\x00\x21\x01\x1e\x00\x00\x00\x9b\x07Qf\x01\x00\x03a\x0ab\x0a\x00\
+\x91\x11i\xdd\xaa\xf1F\xaf\xf5\x39\xf5\x8c\x26\xc4\x89\xaf\x3b\x89\x2d\xff\x0f\xe2\x83\xc1\xc2d\xc6Z\xe5\xaaY\xa2\
+\x00\x01\x34\x04\xc5\x82\xc1\x9c\x18\x9bK\x9a\x01\x00\x00\x00\x00\x0aYZ";
+/// The same lines after `xz --lzma2=dict=192MiB`, which is the next size of a dictionary.
+const XZ_WITH_LARGE_DICTIONARY: &[u8] = b"\xfd\x37zXZ\x00\x00\x04\xe6\xd6\xb4F\x02\x00\x21\x01\x1f\x00\x00\x00\xfe\x60\xed\xde\x01\x00\x03a\x0ab\x0a\x00\
+D\x8e\x2c\xb5\xad\xa0\xcd\xac\x00\x01\x1c\x04o\x2c\x9c\xc1\x1f\xb6\xf3\x7d\x01\x00\x00\x00\x00\x04YZ";
+
+#[test]
+fn xz_files_may_have_sha_256_but_no_larger_dictionary_than_the_limit() {
+    let expected = ["a", "b"].map(|key| format!("0 Get `{key}` None None"));
+    assert_eq!(all(XZ_WITH_SHA_256, &Format::Ids).unwrap(), expected);
+    let mut changed = XZ_WITH_SHA_256.to_vec();
+    let first_key = memchr::memmem::find(&changed, b"a\nb\n").unwrap();
+    changed[first_key] = b'c';
+    let error = failure(&changed, &Format::Ids);
+    assert!(error.contains("checksum"), "{error}");
+    let error = failure(XZ_WITH_LARGE_DICTIONARY, &Format::Ids);
+    assert!(
+        error.ends_with("128 MiB; decompress the file with xz -d"),
+        "{error}"
+    );
+}
+
 #[test]
 fn files_of_other_types_are_rejected_with_their_type() {
     let tar = [&[b'x'; 257][..], b"ustar\x0000"].concat();
@@ -567,6 +591,36 @@ fn tables_are_read_by_their_headings() {
     }
     assert_eq!(recognized(&utf16(plain)), expected);
     assert_eq!(recognized(b"key\na,b\nc\nd\n").len(), 3);
+}
+
+#[test]
+fn only_keys_and_titles_may_have_bytes_that_are_not_utf8() {
+    let table_with_keys = b"Gr\xf6\xdfen\nkey,size\ngr\xf6\xdfe,1\ngr\xfc\xdfe,2\n";
+    let format = Format::Csv(table("key", "", "size", ""));
+    assert_eq!(all(table_with_keys, &format).unwrap().len(), 2);
+    for (text, columns, expected) in [
+        (
+            &b"May\ntime (\xb5s),key\n1,a\n2,b\n"[..],
+            table("key", "time", "", ""),
+            "line 2 is",
+        ),
+        (
+            b"key,Gr\xf6\xdfe\na,1\n",
+            table("key", "", "Größe", ""),
+            "line 1 is",
+        ),
+        (
+            b"key,size\na,1\xa0024\n",
+            table("key", "", "size", ""),
+            "the size `1\u{fffd}024` is",
+        ),
+    ] {
+        let error = failure(text, &Format::Csv(columns));
+        assert!(
+            error.contains(&format!("{expected} not valid UTF-8")),
+            "{error}"
+        );
+    }
 }
 
 #[test]

@@ -2,10 +2,11 @@
 
 use super::decompress::Bytes;
 use super::fault::Fault;
-use cachebench_support::input::{BYTE_ORDER_MARK, decoded};
+use cachebench_support::input::layout::SAMPLE_BYTES;
+use cachebench_support::input::{EncodingError, decoded};
 
 /// Number of bytes at the start of a text file that are read for detecting its format.
-pub(super) const SAMPLE: u64 = 64 << 10;
+pub(super) const SAMPLE: u64 = SAMPLE_BYTES as u64;
 
 /// A trace in a text format.
 pub(super) struct Text {
@@ -18,7 +19,7 @@ pub(super) struct Text {
 impl Text {
     /// Returns the first lines of the text. If the last of them is incomplete, it is removed, unless it is the only one.
     pub(super) fn sample(&self) -> &[u8] {
-        let is_cut = (self.begin.len() + BYTE_ORDER_MARK.len()) as u64 >= SAMPLE;
+        let is_cut = self.begin.len() >= SAMPLE_BYTES;
         let end = self.begin.iter().rposition(|byte| *byte == b'\n');
         let whole = end
             .filter(|_| is_cut)
@@ -31,9 +32,11 @@ impl Text {
 pub(super) fn text(bytes: Bytes) -> Result<Text, Fault> {
     let (begin, bytes) = decoded(bytes, SAMPLE)?;
     if begin.contains(&0) {
-        let what = "the file is binary; write format: oracle_general or format: lcs for a trace of libCacheSim, and convert other \
-                    files to CSV";
-        return Err(Fault::malformed(0, what.to_owned()));
+        let what = format!(
+            "{}. For a binary trace of libCacheSim, write format: oracle_general or format: lcs, and convert other files to CSV",
+            EncodingError::ZeroByte
+        );
+        return Err(Fault::malformed(0, what));
     }
     Ok(super::drawn_table::without_boxes(Text { bytes, begin }))
 }

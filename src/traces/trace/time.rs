@@ -1,6 +1,6 @@
 //! Parses the times in a trace, which may be numbers in any unit, or dates.
 
-use super::fault::shown;
+use super::fault::{cell_text, shown};
 use cachebench_model::plan::TimeNotation;
 use cachebench_support::input::date::{self, DateOrder, billionths};
 use cachebench_support::input::number::leading_digits;
@@ -73,7 +73,7 @@ impl Times {
     }
 
     fn parse_any(&mut self, cell: &[u8]) -> Result<u128, String> {
-        let text = std::str::from_utf8(cell).map_err(|_| unreadable(cell))?;
+        let text = cell_text(cell, "time")?;
         if self.notation.is_none()
             && self.undecided.is_none()
             && let Some((whole, _)) = number(text)

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use cachebench_support::input::{decode, decode_start};
 use cachebench_support::mask;
 use cachebench_support::url::libpq::Settings;
 
@@ -80,7 +81,8 @@ impl Environment {
             .into_iter()
             .chain([Path::new(shared).join("pg_service.conf")])
         {
-            let text = fs::read_to_string(&file).unwrap_or_default();
+            let bytes = fs::read(&file).unwrap_or_default();
+            let text = decode(&bytes).map_err(|why| format!("{}: {why}", file.display()))?;
             let mut lines = text.lines().map(str::trim);
             if !lines.any(|line| line == heading) {
                 continue;
@@ -106,7 +108,9 @@ pub(super) fn stored_password(file: &Path, wanted: [&str; 4]) -> Option<String> 
     if !metadata.is_file() || metadata.permissions().mode() & 0o077 != 0 {
         return None;
     }
-    let text = fs::read_to_string(file).ok()?;
+    // A comment in another encoding must not hide the passwords.
+    let bytes = fs::read(file).ok()?;
+    let text = decode_start(&bytes)?;
     let password = text.lines().find_map(|line| {
         let fields = fields(line);
         let mut pairs = fields.iter().zip(wanted);
