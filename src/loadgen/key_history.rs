@@ -6,9 +6,7 @@ use std::time::Duration;
 use super::acked_writes::{AckedWrites, ExpectedValue};
 use super::applied_writes::AppliedWrites;
 use super::journal::Journal;
-use crate::AckedWritesExt as _;
 use cachebench_model::plan::CountingKey;
-use cachebench_traffic::AccessTimesExt as _;
 use cachebench_traffic::survival::last_access::AccessTimes;
 
 /// The accesses and the expected value of every key. A field is `None` if the run does not need its data.
@@ -25,7 +23,7 @@ pub struct KeyHistory {
 impl KeyHistory {
     /// Creates an empty history of `count` keys for another worker, which records the same kinds of data as this one.
     #[must_use]
-    pub fn empty_like(&self, count: u64) -> Self {
+    pub(crate) fn empty_like(&self, count: u64) -> Self {
         Self {
             accesses: self.accesses.as_ref().map(|_| AccessTimes::new(count)),
             acked_writes: self
@@ -126,9 +124,8 @@ impl KeyHistory {
     }
 }
 
-#[easy_ext::ext(KeyHistoryExt)]
-pub impl KeyHistory {
-    fn journal(&mut self) -> Option<&mut Journal> {
+impl KeyHistory {
+    pub fn journal(&mut self) -> Option<&mut Journal> {
         self.acked_writes.as_mut()?.journal.as_mut()
     }
 }

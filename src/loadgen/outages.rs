@@ -471,7 +471,7 @@ impl OutageWatch {
     }
 
     /// Whether a shard is in a gap that nothing has ended yet.
-    pub fn is_in_gap(&self) -> bool {
+    pub(crate) fn is_in_gap(&self) -> bool {
         locked(&self.found)
             .troubles
             .iter()
@@ -482,7 +482,6 @@ impl OutageWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::MapExt as _;
     use crate::cluster::Map;
     use crate::server_address::Peer;
     use KeyAccess::{Read, ReplicaRead, Write};

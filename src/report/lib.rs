@@ -28,7 +28,7 @@ pub mod gate;
 pub mod headline;
 mod highest_rate;
 mod history;
-pub mod html;
+mod html;
 mod key_frequency;
 pub mod key_patterns;
 mod layout;
@@ -48,7 +48,6 @@ pub mod plot_files;
 pub mod policy_names;
 mod pubsub;
 mod reactions;
-pub mod released;
 pub mod replayed_log;
 mod replies;
 mod sampled_lru;
@@ -68,21 +67,16 @@ pub mod trace_profile;
 pub mod trend;
 mod verified_values;
 mod warnings;
-pub mod whose_bytes;
+mod whose_bytes;
 
-pub use comparison::ComparisonFiguresExt;
-pub use comparison::sections::ComparisonFiguresSectionsExt;
-pub use gate::sections::GateFiguresExt;
-pub use simulation::SimulationExt;
 pub use stalls::stalls_text;
-pub use summary::FiguresExt;
 
 use std::path::{Path, PathBuf};
 
 use self::document::{Document, Notice, Section, Text, Tone, detail};
 use self::plot_files::Pngs;
 use cachebench_files::own_files::finish_report;
-use cachebench_files::tables::write_tables_with_progress;
+use cachebench_files::tables::write_tables;
 use cachebench_files::write::WriteError;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{FigureKind, Outcome, Recording};
@@ -94,12 +88,7 @@ pub use figures::Figures;
 
 /// Describes the report of a run. Pages fold the sections that are not about its answer.
 pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Document {
-    let mut headline = headline::with_figures(recording, &figures.variants);
-    // A program may have replaced the answer in the figures.
-    if figures.answer != headline.text() {
-        headline.sentences = vec![figures.answer.clone()];
-        (headline.risk, headline.notes) = (None, Vec::new());
-    }
+    let headline = headline::with_figures(recording, &figures.variants);
     let report = Document {
         name: format!("{} – cachebench", figures.workload),
         title: title(
@@ -263,7 +252,7 @@ pub fn write_with_progress(
     pngs: Pngs,
     progress: &mut dyn FnMut(f64),
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let mut files = write_tables_with_progress(recording, folder, progress)?;
+    let mut files = write_tables(recording, folder, progress)?;
     let plots = layout::plots(recording, &headline::of(recording));
     for plot in &plots {
         files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);

@@ -8,7 +8,6 @@ use serde::Serialize;
 use super::figures::Figures;
 use super::node_latency::NodeLatency;
 use super::stalls::PhaseStalls;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector, phase_names};
@@ -67,7 +66,7 @@ impl WithMetrics {
     }
 }
 
-pub fn by_variant(recording: &Recording) -> MetricsByVariant {
+pub(crate) fn by_variant(recording: &Recording) -> MetricsByVariant {
     let variants = recording.variants.iter();
     variants
         .map(|variant| (variant.label.clone(), values(&recording.plan, variant)))

@@ -42,10 +42,10 @@ pub mod read_trace;
 mod reading;
 mod recorded_steps;
 mod refills;
-pub mod request;
+mod request;
 pub mod scaled_model;
 pub mod scaled_plan;
-pub mod script;
+mod script;
 mod segmented_lru;
 mod server_policy;
 mod setting;
@@ -65,14 +65,13 @@ mod warm_up;
 pub mod watchdog;
 
 pub use accesses::Classify;
-pub use accesses::{for_each_chunk, for_each_use};
+pub use accesses::for_each_use;
 pub use command_uses::{LogFindings, for_each_command_use};
 pub use error::SimulateError;
 pub use setting::{CacheSetting, CacheSize, Policy};
 pub use timing::closed_loop_rate;
 pub use unmodelled::buffered_replies;
 
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::following::SurvivalSource;
 use cachebench_model::plan::modes::Mode;

@@ -25,11 +25,10 @@ pub struct LocalMeetingServer {
     endpoint: Endpoint,
 }
 
-#[easy_ext::ext(MeetingServerExt)]
-pub impl LocalMeetingServer {
+impl LocalMeetingServer {
     /// Starts a server at the address of `endpoint`. It requires the login of that address. Returns `None` if the address belongs to
     /// another machine, is in use, or needs TLS.
-    fn launch(endpoint: &Endpoint) -> Option<LocalMeetingServer> {
+    pub fn launch(endpoint: &Endpoint) -> Option<LocalMeetingServer> {
         let Address::Tcp { host, port } = &endpoint.address else {
             return None;
         };

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use super::eviction::{self, directive};
 use super::{commands, ttl};
-use cachebench_model::GeneratedValuesExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::Expectation;
 use cachebench_model::plan::metric::{AnyMetric, Topic};

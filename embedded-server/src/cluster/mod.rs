@@ -26,10 +26,10 @@
 pub mod bus_codec;
 pub mod message;
 pub mod node;
-pub mod node_flags;
-pub mod node_id;
+mod node_flags;
+pub(crate) mod node_id;
 pub mod nodes;
-pub mod nodes_conf;
+pub(crate) mod nodes_conf;
 mod shard_id;
 pub mod slot;
 
@@ -52,6 +52,3 @@ pub use nodes::Table;
 pub use slot::{SLOTS, Slot, SlotSet};
 pub use slot_migration::MigrationError;
 pub use state_machine::{Action, Cluster, Event, ReplicationStatus, Settings};
-
-#[doc(hidden)]
-pub use crate::old_paths::in_cluster::*;

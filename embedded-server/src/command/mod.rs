@@ -16,7 +16,7 @@ pub(crate) mod cluster_redirect;
 mod config;
 pub(crate) mod connection;
 mod debug;
-pub mod dispatch;
+pub(crate) mod dispatch;
 mod dump;
 mod error;
 mod expire;
@@ -27,7 +27,7 @@ mod generic;
 mod geo;
 mod hash;
 mod hyperloglog;
-pub mod info;
+pub(crate) mod info;
 mod introspect;
 mod latency;
 mod list;
@@ -65,11 +65,7 @@ use std::sync::OnceLock;
 use crate::resp::Arguments;
 use error::Handlers;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_command::*;
-// Public as old paths. A private import would hide those of `old_paths`.
-#[doc(hidden)]
-pub use crate::{
+use crate::{
     command_info::table,
     server::context::{Context, Handler},
 };

@@ -25,9 +25,6 @@ use crate::keyspace::event_classes::Events;
 use crate::memory_model::{Model, Rules};
 use crate::types::Limits;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_config::*;
-
 /// The largest output buffer of a client whose class has no hard limit, in bytes.
 pub const REPLY_BYTES_MAX: usize = 1 << 30;
 
@@ -246,7 +243,7 @@ impl Config {
     ///
     /// # Errors
     /// See [`Config::set`].
-    pub fn set_raw(&mut self, name: &str, value: &[u8]) -> Result<(), ConfigError> {
+    pub(crate) fn set_raw(&mut self, name: &str, value: &[u8]) -> Result<(), ConfigError> {
         let (index, directive) =
             directives::find(name).ok_or_else(|| ConfigError::Unknown(name.to_owned()))?;
         self.store(index, directive, name, value)?;
@@ -283,7 +280,7 @@ impl Config {
     ///
     /// # Errors
     /// [`ConfigError`] if the command does not exist or the new name belongs to another one.
-    pub fn rename_command(&mut self, name: &[u8], to: &[u8]) -> Result<(), ConfigError> {
+    pub(crate) fn rename_command(&mut self, name: &[u8], to: &[u8]) -> Result<(), ConfigError> {
         let refused = |reason: RenameError| ConfigError::refused(RENAME, reason);
         self.renames.rename(name, to).map_err(refused)
     }

@@ -14,7 +14,7 @@
 
 pub mod crc64;
 pub mod dump_payload;
-pub mod lzf;
+mod lzf;
 pub mod reader;
 pub mod writer;
 
@@ -33,9 +33,6 @@ mod ziplist;
 mod zipmap;
 
 pub use value::Value;
-
-#[doc(hidden)]
-pub use crate::old_paths::in_rdb::*;
 
 /// The RDB version that this server writes, which is the version of Redis 7.0.
 const VERSION: u16 = 10;

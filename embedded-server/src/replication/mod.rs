@@ -16,13 +16,10 @@ use crate::server::client::{Client, Close};
 use crate::server::replication_state::Position;
 use crate::server::{Server, hexadecimal};
 
-pub use failover::{FailoverError, Request as FailoverRequest};
+pub(crate) use failover::Request as FailoverRequest;
+pub(crate) use failover::FailoverError;
 
-#[doc(hidden)]
-pub use crate::old_paths::in_replication::*;
-// Public as old paths. A private import would hide those of `old_paths`.
-#[doc(hidden)]
-pub use crate::server::replication_state::{Master, ReplicaState};
+use crate::server::replication_state::{Master, ReplicaState};
 
 /// Methods of a master, which sends the replication stream to its replicas.
 impl Server {
@@ -131,7 +128,7 @@ impl Server {
     /// Whether there are too few healthy replicas for writes, according to `min-replicas-to-write` and `min-replicas-max-lag`.
     #[must_use]
     #[inline]
-    pub fn lacks_replicas(&self) -> bool {
+    pub(crate) fn lacks_replicas(&self) -> bool {
         self.healthy_replicas().is_some_and(|healthy| {
             healthy < self.config.min_replicas_to_write && self.replication.master.is_none()
         })

@@ -1,13 +1,10 @@
 //! Parsing and formatting of numbers, glob patterns and SHA-1, with the same results as Redis.
 
-#[doc(hidden)]
-pub use crate::old_paths::in_text::*;
-
-pub mod float;
+pub(crate) mod float;
 pub mod glob;
 pub mod integer;
 pub mod long_double;
-pub mod sha1;
+pub(crate) mod sha1;
 
 mod bigint;
 

@@ -29,7 +29,6 @@ mod others_data;
 pub mod outside_files;
 mod phase_options;
 pub(crate) mod question;
-mod released;
 pub mod reply_check;
 mod scaling;
 pub mod search;
@@ -51,7 +50,6 @@ use crate::command_table::Write;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::OperationExt as _;
 pub use application::{
     Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
     LocalCapacity, OnWrite, Origin,
@@ -407,9 +405,8 @@ pub struct Survival {
     pub groups: Vec<Group>,
 }
 
-#[easy_ext::ext(SurvivalExt)]
-pub impl Survival {
-    fn group_names(&self) -> Vec<&str> {
+impl Survival {
+    pub fn group_names(&self) -> Vec<&str> {
         self.groups.iter().map(|one| one.name.as_str()).collect()
     }
 }

@@ -1,7 +1,6 @@
 //! Decides whether the replies of a run can hold data that the workload has not written. Results keep only the sizes of such data.
 
 use super::{Operation, Plan, TransactionCommand};
-use crate::OperationExt as _;
 use crate::command_table::{Command, Flag};
 
 /// The commands without keys whose replies say nothing about the data or the clients of a server.

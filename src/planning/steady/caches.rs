@@ -3,7 +3,6 @@
 use std::thread;
 
 use crate::described::steady_traffic::SteadyTraffic;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{Expectation, MEMORY_LIKE, Phase, Plan};
 use cachebench_model::recording::steady_state::{Relation, SteadySpace, SteadyState};
@@ -107,7 +106,7 @@ impl<'a> Caches<'a> {
 }
 
 /// Whether the workload has a flood or an event, or asks about a moment.
-pub fn is_about_a_change(plan: &Plan) -> bool {
+pub(crate) fn is_about_a_change(plan: &Plan) -> bool {
     let is_of_a_moment = |metric| matches!(metric, AnyMetric::Phase(_, _, measure) if measure.goal().is_some() || measure == PhaseMeasure::PeakMisses);
     !plan.events.is_empty()
         || plan

@@ -4,7 +4,6 @@ use std::thread;
 
 use super::caches::{Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Expectation, Plan};
@@ -245,7 +244,7 @@ pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
 /// # Errors
 ///
 /// Those of [`recording`].
-pub fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateError> {
+pub(crate) fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateError> {
     let results = caches.for_each(|variant| {
         let traffic = traffic(caches, variant)?;
         match caches.miniature(variant, caches.settings[variant], &traffic).steady(effort) {

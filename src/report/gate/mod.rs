@@ -28,11 +28,9 @@ use serde::Serialize;
 
 use super::ReportError;
 use super::plot_files::{self, Pngs};
-use crate::GateFiguresExt as _;
 use cachebench_files::own_files::finish_report;
 use cachebench_model::recording::records::{Outcome, Server};
 use cachebench_plot as plot;
-use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::Contested;
 use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::exact::ExactGate;
@@ -46,7 +44,7 @@ pub const SCHEMA: &str = "cachebench.gate/1";
 pub const PAGE_FILE: &str = "gate.html";
 
 /// Explains why latency and throughput are not compared with a stored baseline.
-pub const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
+const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
  the same machine. To compare speed, let the gate alternate between both servers: --baseline TARGET --candidate \
  TARGET.";
 

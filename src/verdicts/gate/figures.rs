@@ -2,7 +2,6 @@
 //! a user can give them a tolerance.
 
 use crate::difference::runs::Metric;
-use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{
     AnyMetric, FigureKind, Part, PhaseMeasure, RunMeasure, Topic,
 };
@@ -160,7 +159,7 @@ impl Figure {
     }
 
     /// Whether the figure is the number of requests of a replay.
-    pub fn is_requests(&self) -> bool {
+    pub(crate) fn is_requests(&self) -> bool {
         matches!(
             self.metric,
             AnyMetric::Phase(_, _, PhaseMeasure::Operations)
@@ -168,7 +167,7 @@ impl Figure {
     }
 
     /// The measure, if the figure belongs to one of `phases`.
-    pub fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
+    pub(crate) fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
         match self.metric {
             AnyMetric::Phase(phase, _, measure) if phases.contains(&phase) => Some(measure),
             _ => None,
@@ -205,7 +204,7 @@ impl Figure {
     }
 
     /// Whether a gate always shows the figure, and not only if it has changed.
-    pub fn is_main(&self) -> bool {
+    pub(crate) fn is_main(&self) -> bool {
         use RunMeasure::{BytesPerKey, EvictedKeys, GroupSurvivors, Survivors};
         matches!(
             self.metric,

@@ -24,8 +24,6 @@ use super::node_connection::{SLOTS, access_to_nodes};
 use super::slot_map::Map;
 use super::topology;
 use super::topology::Shard;
-use crate::AccessExt as _;
-use crate::MapExt as _;
 use crate::connect::open_connection;
 use crate::outages::OutageWatch;
 use crate::resp::value::Value;
@@ -159,7 +157,7 @@ impl Library {
 
     /// Returns what the subscribers of the library do when their subscriptions end. `None` if it cannot subscribe.
     #[must_use]
-    pub fn resubscriptions(&self) -> Option<Resubscriptions> {
+    pub(crate) fn resubscriptions(&self) -> Option<Resubscriptions> {
         self.settings.resubscriptions
     }
 
