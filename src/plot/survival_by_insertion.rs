@@ -30,7 +30,7 @@ const OTHER_FATES: [(Fate, Ink, &str); 4] = [
 const WHISKER_ROOM: f64 = 5.0;
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub fn draw(recording: &Recording) -> Option<Svg> {
+pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
     let exact = super::exact_lru::variant(recording);
     let variants: Vec<(&VariantRecord, Vec<Share>)> = recording
         .variants

@@ -28,7 +28,6 @@ pub mod gate;
 pub mod headline;
 mod highest_rate;
 mod history;
-mod html;
 mod key_frequency;
 pub mod key_patterns;
 mod layout;

@@ -1,12 +1,17 @@
 //! Tests that reports are complete, fit the width of the terminal, and escape all text from the recording.
 
-use super::{Figures, html, text};
+use super::{Figures, text};
 use cachebench_model::recording::fixture;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_plot as plot;
 
 fn page(recording: &Recording) -> String {
-    html::page(recording, &Figures::new(recording), &plot::all(recording))
+    let plots = plot::all(recording);
+    crate::document::html::render(&crate::describe(
+        recording,
+        &Figures::new(recording),
+        Some(&plots),
+    ))
 }
 
 fn summary(recording: &Recording, columns: usize) -> String {

@@ -9,7 +9,7 @@ pub(super) const AHEAD: usize = 16;
 
 /// A request for one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Request {
+pub(crate) struct Request {
     /// When the request is sent, in milliseconds since the start of the simulation.
     pub at_ms: u64,
     /// The number of the key. All keys of a simulation are numbered from 0.
@@ -87,7 +87,7 @@ pub(super) fn ttl(ttl_ms: Option<u64>) -> u32 {
 
 /// What a request does with its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// The request reads the key.
     Read,
     /// The request asks whether the key exists, which is no access for the eviction policy.
@@ -137,7 +137,7 @@ impl Kind {
         }
     }
 
-    pub fn is_read(self) -> bool {
+    pub(crate) fn is_read(self) -> bool {
         matches!(self, Self::Read | Self::Peek | Self::ReadAndFill)
     }
 

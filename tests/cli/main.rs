@@ -71,6 +71,7 @@ mod spawning;
 mod stalls;
 mod steady_state;
 mod studies;
+mod suspension;
 mod tool;
 mod topology;
 mod trace_as_workload;

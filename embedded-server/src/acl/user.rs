@@ -64,7 +64,11 @@ impl User {
     ///
     /// # Errors
     /// [`RefusedRule`] with the first rule that is invalid or would have no effect.
-    pub(crate) fn with_rules(mut self, words: &[&[u8]], all_channels: bool) -> Result<Self, RefusedRule> {
+    pub(crate) fn with_rules(
+        mut self,
+        words: &[&[u8]],
+        all_channels: bool,
+    ) -> Result<Self, RefusedRule> {
         for rule in merged_selectors(words)? {
             self.apply(&rule, all_channels)
                 .map_err(|reason| RefusedRule::new(&rule, reason))?;

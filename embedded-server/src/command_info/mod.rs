@@ -196,7 +196,11 @@ impl Table {
     /// The subcommand of `command` that the second word names, or `command` itself if there is no such subcommand.
     #[must_use]
     #[inline]
-    pub(crate) fn meant<'a>(&'a self, command: &'a Command, arguments: &Arguments<'_>) -> &'a Command {
+    pub(crate) fn meant<'a>(
+        &'a self,
+        command: &'a Command,
+        arguments: &Arguments<'_>,
+    ) -> &'a Command {
         let subcommand = arguments
             .get(1)
             .and_then(|name| self.find_subcommand(command, name));

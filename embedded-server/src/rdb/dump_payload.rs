@@ -34,7 +34,10 @@ pub fn encode(value: View<'_>, compress: bool) -> Vec<u8> {
 }
 
 /// Returns the FUNCTION DUMP payload of function libraries. `codes` are their source codes.
-pub(crate) fn encode_functions<'a>(codes: impl Iterator<Item = &'a [u8]>, compress: bool) -> Vec<u8> {
+pub(crate) fn encode_functions<'a>(
+    codes: impl Iterator<Item = &'a [u8]>,
+    compress: bool,
+) -> Vec<u8> {
     let mut output = ByteWriter::new(compress);
     for code in codes {
         output.byte(opcode::FUNCTION);

@@ -258,7 +258,10 @@ impl Set {
 ///
 /// The function checks each member of the smallest set, so it takes time proportional to the size of that set times the number of
 /// sets.
-pub(crate) fn intersect<'a>(sets: &[&'a Set], mut visit: impl FnMut(Member<'a>) -> ControlFlow<()>) {
+pub(crate) fn intersect<'a>(
+    sets: &[&'a Set],
+    mut visit: impl FnMut(Member<'a>) -> ControlFlow<()>,
+) {
     let mut ordered = sets.to_vec();
     ordered.sort_by_key(|set| set.len());
     let Some((smallest, others)) = ordered.split_first() else {

@@ -4,7 +4,6 @@
 mod explanations;
 pub mod from_figures;
 pub mod mismatch;
-mod page;
 pub mod sections;
 pub mod sentence;
 mod start;

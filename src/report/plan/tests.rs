@@ -1,6 +1,5 @@
 //! Tests of the sentence in all its variants, of the width of the text, and of the parts of the page.
 
-use super::page::page;
 use super::sentence::{detailed_sentence, sentence};
 use super::text::summary;
 use cachebench_plot as plot;
@@ -15,7 +14,12 @@ fn text(answer: &Answer, columns: usize) -> String {
 }
 
 fn whole_page(answer: &Answer) -> String {
-    page(answer, &plot::plan::all(answer).unwrap())
+    let plots = plot::plan::all(answer).unwrap();
+    crate::document::html::render(&super::sections::describe(
+        answer,
+        &Default::default(),
+        &plots,
+    ))
 }
 
 #[test]

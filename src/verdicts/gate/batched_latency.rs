@@ -56,7 +56,7 @@ pub(super) fn is_flattered(
 }
 
 /// Whether batches have missed a limit for latency that single commands may have met, or met one that those may have missed.
-pub fn is_inconclusive(
+pub(crate) fn is_inconclusive(
     plan: &Plan,
     expectation: &Expectation,
     variant: &VariantRecord,

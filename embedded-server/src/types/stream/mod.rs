@@ -168,7 +168,10 @@ impl Stream {
     }
 
     /// Returns the entries in a range of IDs in descending order.
-    pub(crate) fn range_back(&self, ids: RangeInclusive<StreamId>) -> impl Iterator<Item = Entry<'_>> {
+    pub(crate) fn range_back(
+        &self,
+        ids: RangeInclusive<StreamId>,
+    ) -> impl Iterator<Item = Entry<'_>> {
         let (start, end) = ids.into_inner();
         let entries = self
             .blocks_in(start, end)
