@@ -157,7 +157,7 @@ impl Bench {
                 "cpu_per_request=100%",
             ];
             let equal = self.gate([&target(""), &target("")], &options);
-            let cpu_s = equal.json["ab_test"]["judgement"]["candidate"][0]["values"][0].as_f64();
+            let cpu_s = equal.json["tests"][0]["judgement"]["candidate"][0]["values"][0].as_f64();
             format!(
                 "PLANT_WORK_NS={:.0}",
                 share * cpu_s.expect("a CPU time") * 1e9

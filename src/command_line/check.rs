@@ -15,7 +15,6 @@ use super::source::workload_args::WorkloadArgs;
 use super::terminal;
 use cachebench_model::plan::Plan;
 use cachebench_runner::needs::Needs;
-use cachebench_stored::plan::frozen;
 use cachebench_support::input::BadInput;
 use cachebench_support::words::counted;
 use cachebench_traces::Traces;
@@ -57,7 +56,7 @@ struct Finding {
     /// The path of the workload file.
     file: String,
     /// The plan, if the file is valid.
-    plan: Option<frozen::Plan>,
+    plan: Option<Plan>,
     /// The memory and the disk space that a run needs, if the file is valid.
     needs: Option<Needs>,
     /// All errors in the file; empty if it is valid or skipped.
@@ -219,7 +218,7 @@ fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
         file: file.display().to_string(),
         advice,
         needs: plan.as_ref().map(Needs::of),
-        plan: plan.as_ref().map(Into::into),
+        plan,
         traces,
         problems,
         skipped,

@@ -6,15 +6,15 @@ use std::path::Path;
 use crate::tables::write_tables;
 use crate::write::{folder_for, save, write_recording};
 use cachebench_model::recording::fixture;
+use cachebench_model::recording::outages::{Outages, ShardOutage};
 use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, EventRecord, LongestRecovery, Outcome, PhaseRecord, Recording,
-    RecoveryRecord, Repetition, SCHEMA, SlotsRecord,
+    Repetition, SCHEMA, SlotsRecord,
 };
 use cachebench_stored::read::{ReadError, SIZE_MAX_BYTES, parse, read};
-use cachebench_stored::recording::StoredRecording;
 
 fn text(recording: &Recording) -> String {
-    serde_json::to_string(&StoredRecording::with_entries(recording)).unwrap()
+    serde_json::to_string(recording).unwrap()
 }
 
 fn refuse(text: &str) -> ReadError {
@@ -113,13 +113,38 @@ fn files_that_are_no_recordings_are_rejected() {
 #[test]
 fn a_recording_with_a_newer_schema_is_rejected_with_the_required_version() {
     let error = refuse(
-        r#"{"schema": "cachebench.recording/2", "cachebench": "9.8.7", "cells": "of another kind"}"#,
+        r#"{"schema": "cachebench.recording/3", "cachebench": "9.8.7", "cells": "of another kind"}"#,
     );
     assert!(matches!(error, ReadError::Newer { .. }));
     assert!(
         error.to_string().contains("use cachebench 9.8.7 or later"),
         "{error}"
     );
+}
+
+#[test]
+fn unknown_fields_are_named_in_a_warning() {
+    let old = fs::read_to_string("../../tests/fixtures/schema_1.json").unwrap();
+    for text in [old, text(&fixture::zipf_read())] {
+        let mut json: serde_json::Value = serde_json::from_str(&text).unwrap();
+        json["plan"]["colour"] = "red".into();
+        json["cells"][0]["repetitions"][0]["phases"][0]["weight"] = 7.into();
+        let recording = parse(json.to_string().as_bytes(), Path::new("")).unwrap();
+        let warning = recording.warning_sentences().pop().unwrap();
+        assert!(
+            warning.contains("`cells.repetitions.phases.weight`, `plan.colour`"),
+            "{warning}"
+        );
+    }
+}
+
+#[test]
+fn damage_in_a_recording_of_version_1_is_rejected_with_its_part() {
+    let text = fs::read_to_string("../../tests/fixtures/schema_1.json").unwrap();
+    let mut json: serde_json::Value = serde_json::from_str(&text).unwrap();
+    json["cells"][1]["repetitions"][0]["phases"] = 7.into();
+    let error = refuse(&json.to_string()).to_string();
+    assert!(error.contains("in repetition 1 of variant 2: "), "{error}");
 }
 
 #[test]
@@ -331,39 +356,44 @@ fn the_slowest_master_counts_and_a_lost_one_has_no_recovery() {
         elapsed_s: 10.0,
         ..PhaseRecord::default()
     };
-    let recovery = |first_success_s, old_rate_s| RecoveryRecord {
-        node: "master 1".to_owned(),
-        first_success_s,
-        old_rate_s,
-    };
-    let event = |at_s, recoveries| EventRecord {
+    let outage = |at_s, length_s, old_rate_s| ShardOutage {
         at_s,
-        ended_s: None,
-        what: String::new(),
-        stopped: Vec::new(),
-        failure: None,
-        recoveries,
+        length_s,
+        has_ended: true,
+        event_s: Some(at_s),
+        old_rate_s,
+        ..ShardOutage::default()
     };
-    let mut repetition = Repetition::default();
+    let mut repetition = Repetition {
+        phases: vec![phase.clone()],
+        ..Repetition::default()
+    };
     assert_eq!(repetition.recovery_in(&phase), None);
-    let slow = recovery(Some(3.0), None);
-    repetition.events = vec![
-        event(0.5, vec![recovery(None, None)]),
-        event(2.0, vec![recovery(Some(1.0), Some(2.0)), slow]),
-    ];
+    repetition.outages = Some(Outages {
+        list: vec![
+            outage(0.5, 0.1, None),
+            outage(2.0, 1.0, Some(2.0)),
+            outage(2.0, 3.0, None),
+        ],
+        ..Outages::default()
+    });
     let longest = LongestRecovery {
         first_success_s: Some(3.0),
         old_rate_s: None,
     };
     assert_eq!(repetition.recovery_in(&phase), Some(longest));
-    repetition.events = vec![event(2.0, Vec::new())];
+    repetition.outages = None;
+    repetition.events = vec![EventRecord {
+        at_s: 2.0,
+        ended_s: None,
+        what: String::new(),
+        stopped: Vec::new(),
+        failure: None,
+    }];
     let none = repetition.recovery_in(&phase).unwrap();
     assert_eq!(none.first_success_s, Some(0.0));
-    let published = PhaseRecord {
-        fan_out: Some(fixture::deliveries(1, 0, &phase.latency)),
-        ..phase
-    };
-    assert_eq!(repetition.recovery_in(&published), None);
+    repetition.phases[0].fan_out = Some(fixture::deliveries(1, 0, &phase.latency));
+    assert_eq!(repetition.recovery_in(&repetition.phases[0]), None);
 }
 
 /// Nobody knows when the keys of a master were served again if the phase sent no requests for them.
@@ -402,7 +432,6 @@ fn the_recovery_of_a_master_without_requests_is_unknown() {
             what: String::new(),
             stopped: stopped.iter().map(ToString::to_string).collect(),
             failure: None,
-            recoveries: Vec::new(),
         }];
         let longest = repetition.recovery_in(&phase);
         longest.and_then(|longest| longest.first_success_s)

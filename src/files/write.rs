@@ -11,7 +11,7 @@ use crate::own_files;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::{latency, packed_columns};
-use cachebench_stored::recording::{RecordingFile, StoredRecording};
+use cachebench_stored::recording::WithProvenance;
 use cachebench_support::input::opened::FileId;
 
 pub use cachebench_stored::read::RECORDING_FILE;
@@ -140,8 +140,8 @@ fn write_json(
     write_file(&folder.join(RECORDING_FILE), |out| {
         serde_json::to_writer(
             &mut *out,
-            &RecordingFile {
-                recording: StoredRecording::with_entries(recording),
+            &WithProvenance {
+                recording,
                 provenance,
             },
         )?;

@@ -1,7 +1,7 @@
 //! Decides whether survival is checked and fates are followed, also where a workload does not ask for that.
 
 use crate::limits;
-use crate::plan::following::{Following, SurvivalSource};
+use crate::plan::following::SurvivalSource;
 use crate::plan::metric::{FigureKind, Topic};
 use crate::plan::{Capacity, Group, Load, Phase, Plan, Survival};
 use crate::stats::format;
@@ -17,20 +17,6 @@ impl Plan {
         Survival {
             probe: self.asks_for_survival(),
             groups: groups[..groups.len().saturating_sub(self.following.implied_groups)].to_vec(),
-        }
-    }
-
-    /// The part of `following` that must be stored, because it cannot be derived from the phases and the metrics.
-    pub fn written_following(&self) -> Following {
-        let is_derived = self.survival.probe && self.following.source == SurvivalSource::Implied;
-        Following {
-            source: if is_derived {
-                SurvivalSource::Workload
-            } else {
-                self.following.source
-            },
-            implied_groups: 0,
-            ..self.following
         }
     }
 
@@ -134,13 +120,6 @@ impl Plan {
         if is_called_for && !self.survival.probe {
             self.following.source = SurvivalSource::Implied;
             self.survival.probe = self.obstacle_to_survival().is_none();
-        }
-    }
-
-    /// Like [`Self::imply_survival`], for a plan that was stored with its [`Self::written_survival`] and [`Self::written_following`].
-    pub fn imply_again(&mut self) {
-        if self.following.source != SurvivalSource::Implied {
-            self.imply_survival();
         }
     }
 

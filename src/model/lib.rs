@@ -1,4 +1,4 @@
-//! Plans and results as data, and the forms in which files store them.
+//! Plans and results as data.
 
 pub mod command_table;
 pub mod error_reply;

@@ -11,9 +11,8 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use cachebench_model::stats::format;
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Sample, Samples};
-use cachebench_verdicts::gate::ab_decision::Verdict;
-use cachebench_verdicts::gate::{AbResult, Contested};
+use cachebench_verdicts::gate::AbResult;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Sample, Samples, Verdict};
 
 /// Maximum number of metrics in the plot. The table in the report shows all.
 const PANELS_MAX: usize = 4;
@@ -23,20 +22,15 @@ const HEAD: f64 = 26.0;
 const RADIUS: f64 = 2.2;
 
 /// Draws the plot. Returns `None` for fewer than two pairs of measurements.
-pub fn draw(contest: &Contested) -> Option<Svg> {
-    draw_all(&AbResult::from(contest))
-}
-
-/// Like [`draw`], for all metrics.
-pub fn draw_all(result: &AbResult) -> Option<Svg> {
-    let (contest, pairs) = (&result.contested, &result.samples);
+pub fn draw(result: &AbResult) -> Option<Svg> {
+    let pairs = &result.samples;
     if pairs.len() < 2 || shown(result).next().is_none() {
         return None;
     }
     let how_to_read = format!(
         "Phase {} of {}: each blue dot is the change in one pair of measurements. The orange line is the overall change, with its \
          confidence interval. Changes within the grey area are accepted.",
-        contest.phase, contest.variant
+        result.phase, result.variant
     );
     let title = "Change from baseline to candidate";
     Some(canvas::draw(title, &how_to_read, |canvas| {

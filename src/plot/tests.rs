@@ -9,7 +9,6 @@ use super::{Plot, all};
 use cachebench_model::plan::{Action, KeyDistribution, Load, Operation};
 use cachebench_model::recording::fixture;
 use cachebench_model::recording::records::{Bucket, ClusterRecord, Recording, VariantRecord};
-use cachebench_stored::recording::StoredRecording;
 
 fn pictures() -> Vec<(&'static str, Recording)> {
     let mut many = fixture::lru_flood();
@@ -254,10 +253,8 @@ fn every_name_is_shown() {
 #[test]
 fn the_same_recording_gives_the_same_plots() {
     let again = pictures().into_iter().flat_map(|(_, recording)| {
-        let text = serde_json::to_string(&StoredRecording::with_entries(&recording)).unwrap();
-        all(&serde_json::from_str::<StoredRecording<'_>>(&text)
-            .unwrap()
-            .into())
+        let text = serde_json::to_string(&recording).unwrap();
+        all(&serde_json::from_str(&text).unwrap())
     });
     let again: Vec<Plot> = again.collect();
     assert_eq!(again.len(), DRAWN.len());

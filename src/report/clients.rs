@@ -233,7 +233,7 @@ compare: { replicas: [1, 2] }
         let mut other = recording.variants[0].clone();
         other.label = "other".to_owned();
         let repetition = &mut other.repetitions[0];
-        repetition.events[0].recoveries[0].old_rate_s = None;
+        fixture::recover(repetition, Some(1.9), None);
         repetition.phases[1].applied = Some(AppliedRecord {
             duplicates: 11,
             ..AppliedRecord::default()

@@ -199,13 +199,13 @@ mod tests {
         let mut recording = fixture::failover();
         recording.variants.truncate(1);
         recording.variants[0].repetitions.truncate(1);
+        recording.variants[0].repetitions[0].outages = None;
         recording.variants[0].repetitions[0].events = vec![EventRecord {
             at_s: 3.0,
             what: "kill master 1".to_owned(),
             stopped: vec!["master 1".to_owned()],
             ended_s: Some(4.5),
             failure: Some("no such node".to_owned()),
-            recoveries: Vec::new(),
         }];
         let document = Document {
             sections: vec![section(&recording)],

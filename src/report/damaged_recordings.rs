@@ -11,10 +11,10 @@ use super::comparison::ComparisonFigures;
 use super::gate::{Basis, Explained, junit, markdown};
 use super::trend::{Question, TrendFigures};
 use super::{Figures, comparison, text, trend};
-use cachebench_model::plan::{Measure, Metric};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::recording::records::{Latency, Recording};
 use cachebench_plot as plot;
-use cachebench_stored::recording::StoredRecording;
+use cachebench_stored::read;
 use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::exact;
 
@@ -80,7 +80,7 @@ fn with(original: &Value, names: &[&str], number: &Value) -> Option<Recording> {
             place.clone_from(number);
         }
     }
-    parsed(value)
+    parsed(&value)
 }
 
 /// Creates every kind of report from `recording`, also in comparison with the intact recording `whole`.
@@ -101,11 +101,11 @@ fn read_everything(recording: &Recording, whole: &Recording) {
             figures: &exact::compare(first, other, &[]),
             ..Results::default()
         };
-        let figures = Explained::of(&results, &Basis::default()).figures;
+        let figures = Explained::of(&results, &Basis::default());
         assert!(!markdown::summary(&figures).is_empty());
         junit::report(&figures, true).unwrap();
         let question = Question {
-            metric: Metric::Phase(0, Measure::Throughput),
+            metric: AnyMetric::Phase(0, Part::Whole, PhaseMeasure::Throughput),
             text: "throughput",
             variant: 0,
         };
@@ -125,7 +125,7 @@ fn extreme_numbers_in_a_recording_do_not_panic() {
     let mut read = 0;
     for path in RECORDINGS {
         let original = fixture(path);
-        let whole = parsed(original.clone()).unwrap();
+        let whole = parsed(&original).unwrap();
         let mut found = BTreeMap::new();
         places(&original["cells"], "cells", "/cells", &mut found);
         // Each field is set to one of the extreme numbers. In addition, all time fields are set to the same number
@@ -147,7 +147,7 @@ fn extreme_numbers_in_a_recording_do_not_panic() {
 #[test]
 fn changed_lists_in_a_recording_do_not_panic() {
     let original = fixture(RECORDINGS[0]);
-    let whole = parsed(original.clone()).unwrap();
+    let whole = parsed(&original).unwrap();
     let mut found = BTreeMap::new();
     places(&original["cells"], "cells", "/cells", &mut found);
     let changes: [fn(&mut Vec<Value>); 4] = [
@@ -163,14 +163,12 @@ fn changed_lists_in_a_recording_do_not_panic() {
         if let Some(Value::Array(items)) = value.pointer_mut(at) {
             change(items);
         }
-        if let Some(recording) = parsed(value) {
+        if let Some(recording) = parsed(&value) {
             read_everything(&recording, &whole);
         }
     }
 }
 
-fn parsed(value: Value) -> Option<Recording> {
-    serde_json::from_value::<StoredRecording<'_>>(value)
-        .ok()
-        .map(Recording::from)
+fn parsed(value: &Value) -> Option<Recording> {
+    read::parse(value.to_string().as_bytes(), "recording.json".as_ref()).ok()
 }

@@ -4,7 +4,6 @@ use super::document::{Block, Section, Text, Tone, literal, time};
 use super::parts;
 use cachebench_model::recording::records::{Machine, Recording, Server};
 use cachebench_model::stats::format;
-use cachebench_stored::plan::frozen;
 use cachebench_support::lists::applying;
 use cachebench_support::shell;
 use cachebench_support::words::counted;
@@ -168,6 +167,10 @@ fn policy(recording: &Recording) -> Option<String> {
 
 /// Returns the plan of the run as JSON, because the recording does not contain the original YAML.
 fn plan(recording: &Recording) -> String {
-    serde_json::to_string_pretty(&frozen::Plan::from(&recording.plan))
-        .unwrap_or_else(|error| error.to_string())
+    // The plans of compared loads and targets would repeat nearly all of it for each variant.
+    let mut plan = recording.plan.clone();
+    if let Some(compared) = &mut plan.compared {
+        std::sync::Arc::make_mut(compared).plans.clear();
+    }
+    serde_json::to_string_pretty(&plan).unwrap_or_else(|error| error.to_string())
 }

@@ -295,7 +295,7 @@ expect: [ mix.recovery < 5s ]
         assert!(lost.contains("the cluster did not recover"), "{lost}");
         let repetition = &mut recording.variants[0].repetitions[0];
         repetition.events.truncate(1);
-        repetition.events[0].recoveries.clear();
+        repetition.outages = None;
         let slices = repetition
             .cluster
             .iter_mut()

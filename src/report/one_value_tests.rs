@@ -21,7 +21,7 @@ use cachebench_model::recording::records::*;
 use cachebench_model::recording::replies::Replies;
 use cachebench_model::recording::stalls::{Cause, Stall, Stalls};
 use cachebench_verdicts::gate;
-use cachebench_workload::objectives::{any_metric, objective};
+use cachebench_workload::objectives::any_metric;
 
 /// The size of each repetition. All its numbers follow from it.
 const SIZES: [u64; 3] = [1, 6, 2];
@@ -192,9 +192,6 @@ fn recording() -> Recording {
         .survival
         .clone();
     let repetition = |k: u64| {
-        let mut event = model.events[0].clone();
-        event.recoveries[0].first_success_s = Some(0.5 * k as f64);
-        event.recoveries[0].old_rate_s = Some(0.75 * k as f64);
         let sample = |used_memory_bytes| Sample {
             used_memory_bytes,
             rss_bytes: used_memory_bytes * 3 / 2,
@@ -220,9 +217,9 @@ fn recording() -> Recording {
             trials: Vec::new(),
             stall: None,
         });
-        Repetition {
+        let mut repetition = Repetition {
             phases: vec![phase],
-            events: vec![event],
+            events: vec![model.events[0].clone()],
             samples: vec![sample(9000 * k), sample(8000)],
             survival: survival.clone().map(|survival| SurvivalRecord {
                 present: 20 * k,
@@ -238,7 +235,9 @@ fn recording() -> Recording {
             }),
             full_resyncs: Some(2 * k),
             ..Repetition::default()
-        }
+        };
+        fixture::recover(&mut repetition, Some(0.5 * k as f64), Some(0.75 * k as f64));
+        repetition
     };
     recording.variants[0].repetitions = SIZES.map(repetition).to_vec();
     recording
@@ -433,21 +432,14 @@ impl Shown {
                 .unwrap();
             assert_eq!(trend.points.len(), 1, "{:?}", trend.left_out);
             self.add(&name, "trend", trend.points[0].value);
-            objectives.push(match metric.public() {
-                Some(metric) => Expectation {
-                    text: name,
-                    variants: vec![0],
-                    sides: [Side::Metric(metric.into()), Side::Number(0.0)],
-                    comparison: Comparison::AtLeast,
-                },
-                // Only a workload with an application, a search, transactions or new connections can name it.
-                None if any_metric("--metric", &name, &recording.plan).is_err() => continue,
-                None => {
-                    let text = format!("{name} >= {name}");
-                    objective("--objective", &text, &recording.plan)
-                        .unwrap()
-                        .remove(0)
-                }
+            if let Ok(parsed) = any_metric("--metric", &name, &recording.plan) {
+                assert_eq!(parsed, metric, "{name}");
+            }
+            objectives.push(Expectation {
+                text: name,
+                variants: vec![0],
+                sides: [Side::Metric(metric), Side::Number(0.0)],
+                comparison: Comparison::AtLeast,
             });
         }
         let mut judged = recording.clone();

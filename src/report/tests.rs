@@ -228,8 +228,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
 ";
     recording.plan = cachebench_workload::parse(yaml).unwrap();
     let mut slower = recording.variants[0].repetitions[0].clone();
-    let event = &mut slower.events[0].recoveries[0];
-    (event.first_success_s, event.old_rate_s) = (Some(2.9), None);
+    fixture::recover(&mut slower, Some(2.9), None);
     recording.variants[0].repetitions.push(slower);
     let phases = Figures::new(&recording).variants.remove(0).phases;
     assert_eq!(phases[0].recovery, None);

@@ -15,7 +15,6 @@ use super::document::{
 use super::plot_files::{self, Pngs};
 use cachebench_files::own_files;
 use cachebench_files::write::write_file;
-use cachebench_model::plan::Metric;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{AnyMetric, FigureKind, Topic};
 use cachebench_model::recording::metric::Selector;
@@ -137,7 +136,7 @@ impl History {
     /// cannot be compared with the newest one. `provenance` gives that of the recording with a path.
     pub fn of(
         recordings: &[(String, Recording)],
-        question: &Question<'_, AnyMetric>,
+        question: &Question<'_>,
         provenance: impl Fn(&str) -> Option<Provenance>,
     ) -> Option<Self> {
         let (_, newest) = recordings.last()?;
@@ -287,9 +286,9 @@ impl Step {
 
 /// The metric and the variant that the trend shows.
 #[derive(Debug, Clone, Copy)]
-pub struct Question<'a, M = Metric> {
+pub struct Question<'a> {
     /// The metric that the trend shows.
-    pub metric: M,
+    pub metric: AnyMetric,
     /// The metric as written on the command line.
     pub text: &'a str,
     /// Index of the variant in the newest recording.
@@ -301,12 +300,7 @@ impl TrendFigures {
     /// The figures of [`History::of`].
     #[must_use]
     pub(crate) fn new(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
-        let question = Question {
-            metric: question.metric.into(),
-            text: question.text,
-            variant: question.variant,
-        };
-        Some(History::of(recordings, &question, |_| None)?.figures)
+        Some(History::of(recordings, question, |_| None)?.figures)
     }
 
     /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
@@ -365,7 +359,7 @@ impl TrendFigures {
 fn comparable_points<'a>(
     recordings: &'a [(String, Recording)],
     newest: &Recording,
-    question: &Question<'_, AnyMetric>,
+    question: &Question<'_>,
 ) -> (Vec<Point>, Vec<Side<'a>>, Vec<String>) {
     let (mut points, mut runs, mut left_out) = (Vec::new(), Vec::new(), Vec::new());
     for (path, one) in recordings {
@@ -633,7 +627,7 @@ fn level(change: &ChangePoint, points: &[Point]) -> Option<Level> {
 fn value<'a>(
     newest: &Recording,
     one: &'a Recording,
-    question: &Question<'_, AnyMetric>,
+    question: &Question<'_>,
 ) -> Result<(f64, Side<'a>), String> {
     let selector = Selector::of(&newest.plan, question.metric);
     let is_speed =
@@ -674,7 +668,7 @@ fn value<'a>(
 }
 
 /// Returns the warnings of a run that concern the metric of the trend.
-fn warnings(Side { run, variant }: Side<'_>, question: &Question<'_, AnyMetric>) -> Vec<String> {
+fn warnings(Side { run, variant }: Side<'_>, question: &Question<'_>) -> Vec<String> {
     let (phase, kind) = (
         Selector::of(&run.plan, question.metric).and_then(Selector::phase),
         question.metric.definition().kind,
@@ -697,7 +691,7 @@ pub fn summary(figures: &TrendFigures, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_model::plan::Measure;
+    use cachebench_model::plan::metric::{Part, PhaseMeasure};
     use cachebench_model::recording::fixture::{failover, zipf_read};
 
     fn recordings(count: usize) -> Vec<(String, Recording)> {
@@ -714,7 +708,7 @@ mod tests {
 
     fn question() -> Question<'static> {
         Question {
-            metric: Metric::Phase(0, Measure::Throughput),
+            metric: AnyMetric::Phase(0, Part::Whole, PhaseMeasure::Throughput),
             text: "save.throughput",
             variant: 0,
         }
@@ -762,14 +756,17 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
         one.plan = cachebench_workload::parse(yaml).unwrap();
         let recording = |index: u32| {
             let mut one = one.clone();
-            let event = &mut one.variants[0].repetitions[0].events[0];
-            event.recoveries[0].first_success_s =
-                (index < 8).then(|| 2.4 + f64::from(index % 3) * 0.1);
+            let recovery_s = (index < 8).then(|| 2.4 + f64::from(index % 3) * 0.1);
+            cachebench_model::recording::fixture::recover(
+                &mut one.variants[0].repetitions[0],
+                recovery_s,
+                Some(2.1),
+            );
             (format!("{index}/recording.json"), one)
         };
         let recordings: Vec<_> = (0..12).map(recording).collect();
         let recovery = Question {
-            metric: Metric::Phase(1, Measure::Recovery),
+            metric: AnyMetric::Phase(1, Part::Whole, PhaseMeasure::Recovery),
             text: "mix.recovery",
             variant: 0,
         };
@@ -816,17 +813,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
             let figures = TrendFigures::new(&recordings, &question()).unwrap();
             let changes: Vec<usize> = figures.changes.iter().map(|change| change.index).collect();
             assert_eq!((figures.points.len(), changes), (30, expected));
-            let Question {
-                metric,
-                text,
-                variant,
-            } = question();
-            let any = Question {
-                metric: metric.into(),
-                text,
-                variant,
-            };
-            let history = History::of(&recordings, &any, |_| None).unwrap();
+            let history = History::of(&recordings, &question(), |_| None).unwrap();
             assert_eq!(history.method_changes, [first_with_socket]);
             assert!(
                 figures

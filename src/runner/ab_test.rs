@@ -27,7 +27,6 @@ use cachebench_traces::Traces;
 use cachebench_verdicts::gate::AbResult;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab::{Judgement, Rules};
-use cachebench_verdicts::gate::ab_decision::Decision;
 
 /// The definition of an A/B test: what is compared, and for how long.
 #[derive(Debug, Clone, Copy)]
@@ -80,7 +79,7 @@ impl Timing {
 
 /// Progress of an A/B test, for the progress display.
 #[derive(Debug, Clone, Copy)]
-pub enum AbProgress<'a> {
+pub enum AbProgress {
     /// The test starts new servers. This happens several times, and each time is called a launch.
     Launching {
         /// Number of times that the test has started new servers before.
@@ -99,11 +98,11 @@ pub enum AbProgress<'a> {
         wanted: usize,
     },
     /// The test has evaluated all pairs of measurements so far. It may need more of them.
-    Looked(&'a Decision),
+    Looked,
 }
 
 /// Is told the progress of an A/B test and, with [`AbProgress::Looked`], the verdicts so far on all metrics.
-pub type Observer<'a> = dyn FnMut(AbProgress<'_>, Option<&Judgement>) + 'a;
+pub type Observer<'a> = dyn FnMut(AbProgress, Option<&Judgement>) + 'a;
 
 /// Runs an A/B test until there is a decision, or the maximum number of pairs or the `time_limit` is reached.
 ///
@@ -140,7 +139,7 @@ pub fn measure(
         have_failed: &|_| false,
     };
     let observer = RefCell::new(observer);
-    let tell = |_: &str, progress: AbProgress<'_>, judgement: Option<&Judgement>| {
+    let tell = |_: &str, progress: AbProgress, judgement: Option<&Judgement>| {
         observer.borrow_mut()(progress, judgement)
     };
     let mut suite = measure_suite(&suite, (rules, time_limit), &tell, whole, interrupt)?;

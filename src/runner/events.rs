@@ -128,7 +128,6 @@ fn run_event(
         what: event.what,
         stopped: event.stopped,
         failure,
-        recoveries: Vec::new(),
     })
 }
 

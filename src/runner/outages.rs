@@ -308,7 +308,6 @@ mod tests {
             what: String::new(),
             stopped: stopped.iter().map(|name| (*name).to_owned()).collect(),
             failure: None,
-            recoveries: Vec::new(),
         }
     }
 
@@ -462,24 +461,13 @@ mod tests {
     }
 
     #[test]
-    fn both_phases_have_the_whole_outage_and_the_released_fields_their_parts() {
-        let mut repetition = recorded(
+    fn both_phases_have_the_whole_outage() {
+        let repetition = recorded(
             "",
             &[gap(0, Symptom::Unreachable, 9000..13_000)],
             &[event(9.0, &["a"])],
         );
         assert_eq!(recoveries_s(&repetition), [Some(4.0); 2]);
-        repetition.fill_phase_outages(false);
-        let part = |phase: &PhaseRecord| {
-            phase
-                .outages
-                .as_ref()
-                .map(|own| (own[0].at_s, own[0].length_s, own[0].has_ended))
-        };
-        assert_eq!(
-            repetition.phases.iter().map(part).collect::<Vec<_>>(),
-            [Some((9.0, 1.0, false)), Some((0.0, 3.0, true))]
-        );
     }
 
     #[test]

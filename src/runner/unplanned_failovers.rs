@@ -128,7 +128,6 @@ impl Observed<'_> {
             what,
             stopped: Vec::new(),
             failure: None,
-            recoveries: Vec::new(),
         }
     }
 }

@@ -1,8 +1,6 @@
-//! The forms in which files and programs keep plans and recordings, and the code that reads them. Only this crate knows what the notes of
-//! a stored plan, the entries of `reads_by_space` and the sentences of old warnings mean.
+//! The file `recording.json`. It has the model's own types, and files of earlier versions are migrated when they are read.
 
-pub mod entries;
-pub mod plan;
 pub mod read;
 pub mod recording;
-pub mod warnings;
+mod unknown_fields;
+mod v1;

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::error::Category;
 
-use crate::recording::StoredRecording;
-use cachebench_model::plan::elements;
+use crate::unknown_fields::UnknownFields;
+use crate::v1;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Recording, SCHEMA};
 use cachebench_support::input::{self, decode, is_stdin};
@@ -110,6 +110,16 @@ pub enum ReadError {
         /// The message of the JSON parser.
         detail: String,
     },
+    /// The same in a file of version 1, whose positions are lost in the migration.
+    #[error("{path} is corrupt {part}: {detail}; copy it again, or run the workload again")]
+    DamagedPart {
+        /// The path of the file.
+        path: PathBuf,
+        /// Where the invalid field is, such as `in repetition 1 of variant 2`.
+        part: String,
+        /// The message of the JSON parser.
+        detail: String,
+    },
 }
 
 impl ReadError {
@@ -164,24 +174,52 @@ fn parse_all(text: &[u8], path: &Path) -> Result<(Recording, Provenance), ReadEr
     let text = decoded.as_deref().map_or(text, str::as_bytes);
     let head: Head = serde_json::from_slice(text).map_err(|error| syntax(path, text, &error))?;
     check_schema(&head, path)?;
-    let recording = serde_json::from_slice::<StoredRecording<'_>>(text)
-        .map_err(|error| syntax(path, text, &error));
     let provenance = Provenance {
         behaviour: serde_json::from_value(head.behaviour).ok(),
         commit: serde_json::from_value(head.commit).ok(),
         branch: serde_json::from_value(head.branch).ok(),
     };
-    let mut recording = Recording::from(recording?).without_passwords();
-    if provenance.behaviour_of(&recording) < elements::STORED_SINCE {
-        recording.plan.change_all(|own| {
-            let has_elements = own
-                .operations()
-                .flat_map(|operation| &operation.words)
-                .any(|word| elements::named_by(word).is_some());
-            own.has_early_elements = has_elements;
-        });
+    let mut unknown = UnknownFields::default();
+    let mut recording = if head.schema.as_deref() == Some(v1::SCHEMA) {
+        let mut recording = parse_version_1(text, path, &mut unknown)?;
+        let behaviour = provenance.behaviour_of(&recording);
+        v1::derived::complete(&mut recording, behaviour);
+        recording
+    } else {
+        let parsed = unknown.parse::<Recording>(text, "");
+        parsed.map_err(|error| syntax(path, text, &error))?
+    };
+    recording.warnings.extend(unknown.warning());
+    Ok((recording.without_passwords(), provenance.checked()))
+}
+
+fn parse_version_1(
+    text: &[u8],
+    path: &Path,
+    unknown: &mut UnknownFields,
+) -> Result<Recording, ReadError> {
+    let damaged = |part: String, error: serde_json::Error| ReadError::DamagedPart {
+        path: path.to_owned(),
+        part,
+        detail: without_position(&error),
+    };
+    let migrated = v1::migrate(text).map_err(|error| syntax(path, text, &error))?;
+    let mut recording: Recording = unknown
+        .parse(migrated.head.as_bytes(), "")
+        .map_err(|error| damaged("outside its repetitions".to_owned(), error))?;
+    let variants = recording.variants.iter_mut().zip(migrated.repetitions);
+    for (variant_number, (variant, repetitions)) in (1..).zip(variants) {
+        for (number, json) in (1..).zip(repetitions) {
+            let repetition = unknown.parse(json.as_bytes(), "cells.repetitions.");
+            variant.repetitions.push(repetition.map_err(|error| {
+                damaged(
+                    format!("in repetition {number} of variant {variant_number}"),
+                    error,
+                )
+            })?);
+        }
     }
-    Ok((recording, provenance.checked()))
+    Ok(recording)
 }
 
 fn load(path: &Path) -> Result<Vec<u8>, ReadError> {
@@ -235,7 +273,7 @@ fn check_schema(head: &Head, path: &Path) -> Result<(), ReadError> {
             found: "missing".to_owned(),
         });
     };
-    if found == SCHEMA {
+    if found == SCHEMA || found == v1::SCHEMA {
         return Ok(());
     }
     let number = |schema: &str| {
@@ -257,14 +295,18 @@ fn check_schema(head: &Head, path: &Path) -> Result<(), ReadError> {
     Err(ReadError::NotARecording { path, found })
 }
 
-fn syntax(path: &Path, text: &[u8], error: &serde_json::Error) -> ReadError {
-    let (path, line, column) = (path.to_owned(), error.line(), error.column());
+fn without_position(error: &serde_json::Error) -> String {
     let whole = error.to_string();
-    let detail = whole
+    whole
         .split(" at line ")
         .next()
         .unwrap_or_default()
-        .to_owned();
+        .to_owned()
+}
+
+fn syntax(path: &Path, text: &[u8], error: &serde_json::Error) -> ReadError {
+    let (path, line, column) = (path.to_owned(), error.line(), error.column());
+    let detail = without_position(error);
     match error.classify() {
         Category::Eof => ReadError::Truncated { path, line, column },
         Category::Syntax if breaks_off(text, line, column) => {

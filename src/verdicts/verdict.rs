@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::difference::{Difference, Doubt};
-use crate::gate::ab_decision;
+use crate::gate::ab;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning::Kind;
 
@@ -33,11 +33,11 @@ impl Passage {
         }
     }
 
-    pub fn of_ab_test(verdict: ab_decision::Verdict) -> Self {
+    pub fn of_ab_test(verdict: ab::Verdict) -> Self {
         match verdict {
-            ab_decision::Verdict::Worse => Self::Failed,
-            ab_decision::Verdict::Same | ab_decision::Verdict::Better => Self::Passed,
-            ab_decision::Verdict::CannotTell => Self::CannotTell,
+            ab::Verdict::Worse => Self::Failed,
+            ab::Verdict::Same | ab::Verdict::Better => Self::Passed,
+            ab::Verdict::CannotTell => Self::CannotTell,
         }
     }
 

@@ -605,24 +605,9 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
         crate::parse(text).unwrap()
     });
 
-    use cachebench_model::plan::{Measure, Metric};
-    use cachebench_stored::plan::frozen::{self, Operand};
-
-    fn parsed(text: &str) -> (Operand, Comparison, Operand) {
-        let Expression {
-            left,
-            comparison,
-            right,
-        } = parse(text, &PLAN, None).unwrap();
-        let stored = frozen::Expectation::from(
-            &Expression {
-                left,
-                comparison,
-                right,
-            }
-            .in_variants(String::new(), Vec::new()),
-        );
-        (stored.left, comparison, stored.right)
+    fn parsed(text: &str) -> (Side, Comparison, Side) {
+        let expression = parse(text, &PLAN, None).unwrap();
+        (expression.left, expression.comparison, expression.right)
     }
 
     #[test]
@@ -638,29 +623,37 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
 
     #[test]
     fn expressions() {
-        use Operand::{Metric as M, Number as N};
+        use Side::{Metric as M, Number as N};
         let cases = [
             (
                 "survival.read > survival.unread",
-                M(Metric::GroupSurvival(1)),
+                M(AnyMetric::Run(RunMeasure::GroupSurvival(1))),
                 Comparison::Greater,
-                M(Metric::GroupSurvival(2)),
+                M(AnyMetric::Run(RunMeasure::GroupSurvival(2))),
             ),
             (
                 "mix.latency.p99 < 1ms",
-                M(Metric::Phase(2, Measure::LatencyPercentile(99.0))),
+                M(AnyMetric::Phase(
+                    2,
+                    Part::Whole,
+                    PhaseMeasure::LatencyPercentile(99.0),
+                )),
                 Comparison::Less,
                 N(0.001),
             ),
             (
                 "mix.latency.p99.9<=1ms",
-                M(Metric::Phase(2, Measure::LatencyPercentile(99.9))),
+                M(AnyMetric::Phase(
+                    2,
+                    Part::Whole,
+                    PhaseMeasure::LatencyPercentile(99.9),
+                )),
                 Comparison::AtMost,
                 N(0.001),
             ),
             (
                 "save.errors == 0",
-                M(Metric::Phase(0, Measure::Errors)),
+                M(AnyMetric::Phase(0, Part::Whole, PhaseMeasure::Errors)),
                 Comparison::Equal,
                 N(0.0),
             ),
@@ -668,29 +661,29 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
                 "90% <= mix.hit_ratio",
                 N(0.9),
                 Comparison::AtMost,
-                M(Metric::Phase(2, Measure::HitRatio)),
+                M(AnyMetric::Phase(2, Part::Whole, PhaseMeasure::HitRatio)),
             ),
             (
                 "survival.fidelity >= 0.9",
-                M(Metric::Fidelity),
+                M(AnyMetric::Run(RunMeasure::Fidelity)),
                 Comparison::AtLeast,
                 N(0.9),
             ),
             (
                 "server.evicted_keys > 4k",
-                M(Metric::EvictedKeys),
+                M(AnyMetric::Run(RunMeasure::EvictedKeys)),
                 Comparison::Greater,
                 N(4000.0),
             ),
             (
                 "server.used_memory != 1mb",
-                M(Metric::UsedMemory),
+                M(AnyMetric::Run(RunMeasure::UsedMemory)),
                 Comparison::NotEqual,
                 N(1_048_576.0),
             ),
             (
                 "mix.throughput >= 10k/s",
-                M(Metric::Phase(2, Measure::Throughput)),
+                M(AnyMetric::Phase(2, Part::Whole, PhaseMeasure::Throughput)),
                 Comparison::AtLeast,
                 N(10_000.0),
             ),
@@ -703,8 +696,8 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
     #[test]
     fn an_operation_and_a_key_space_have_measures_of_their_own() {
         let left = |text| match parsed(text).0 {
-            Operand::Metric(metric) => metric,
-            Operand::Number(number) => panic!("{number}"),
+            Side::Metric(metric) => metric,
+            Side::Number(number) => panic!("{number}"),
         };
         assert_eq!(
             [
@@ -712,8 +705,8 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
                 left("mix.sessions.hit_ratio > 9%")
             ],
             [
-                Metric::Operation(2, 1, Measure::LatencyPercentile(99.0)),
-                Metric::Space(2, 0, Measure::HitRatio)
+                AnyMetric::Phase(2, Part::Operation(1), PhaseMeasure::LatencyPercentile(99.0)),
+                AnyMetric::Phase(2, Part::Space(0), PhaseMeasure::HitRatio)
             ]
         );
     }

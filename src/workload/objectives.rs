@@ -7,10 +7,9 @@ use super::expression;
 use super::from_yaml::FromText;
 use super::problem::{Problems, TextProblem, in_option};
 use super::quantity::PositiveDuration;
-use crate::problem::problem_at;
 use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::search::Search;
-use cachebench_model::plan::{Expectation, Metric, Phase, Plan};
+use cachebench_model::plan::{Expectation, Phase, Plan};
 
 /// Converts the objective in `text`, such as `p99 < 2ms`, to expectations. They apply to all variants of `plan`. If the
 /// objective names no phase, there is one expectation for each phase that has the metric. A warm-up counts only for failures, or if no other
@@ -68,17 +67,7 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
 ///
 /// # Errors
 ///
-/// The error marks the wrong part of `text` and says what is allowed there. It is also an error if [`Metric`] has no variant for
-/// the metric, as for `mix.cpu_per_request`; [`objective`] accepts all metrics.
-pub fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
-    any_metric(option, text, plan)?.public().ok_or_else(|| {
-        let message =
-            format!("the type `Metric` has no variant for `{text}`; use it in an objective");
-        in_option(option, text, problem_at(0, text.len(), message))
-    })
-}
-
-/// Like [`metric`], for all metrics of the catalogue.
+/// The error marks the wrong part of `text` and says what is allowed there.
 pub fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMetric, Problems> {
     let metric = expression::single_metric(text, plan);
     metric.map_err(|problem| in_option(option, text, problem))
@@ -135,8 +124,8 @@ mod tests {
     use super::*;
     use crate::tolerance::{self, Amount};
     use cachebench_model::plan::Unit;
-    use cachebench_model::plan::{Comparison, Measure};
-    use cachebench_stored::plan::frozen::{self, Operand};
+    use cachebench_model::plan::metric::{Part, PhaseMeasure, RunMeasure};
+    use cachebench_model::plan::{Comparison, Side};
 
     fn plan() -> Plan {
         crate::parse(
@@ -151,12 +140,11 @@ survival: { groups: { low: 0..10 } }
         .unwrap()
     }
 
-    fn parsed(text: &str) -> Vec<(String, Operand)> {
+    fn parsed(text: &str) -> Vec<(String, Side)> {
         let found = objective("--objective", text, &plan()).unwrap();
         found
-            .iter()
-            .map(frozen::Expectation::from)
-            .map(|one| (one.text, one.left))
+            .into_iter()
+            .map(|one| (one.text, one.sides[0]))
             .collect()
     }
 
@@ -168,7 +156,13 @@ survival: { groups: { low: 0..10 } }
 
     #[test]
     fn a_measure_without_a_phase_is_of_every_phase_that_has_it() {
-        let p99 = |phase| Operand::Metric(Metric::Phase(phase, Measure::LatencyPercentile(99.0)));
+        let p99 = |phase| {
+            Side::Metric(AnyMetric::Phase(
+                phase,
+                Part::Whole,
+                PhaseMeasure::LatencyPercentile(99.0),
+            ))
+        };
         let expected = [
             ("save: p99 < 2ms".to_owned(), p99(0)),
             ("read: p99 < 2ms".to_owned(), p99(2)),
@@ -185,7 +179,7 @@ survival: { groups: { low: 0..10 } }
         assert_eq!(parsed("read.p99 < 2ms").len(), 1);
         assert_eq!(
             parsed("survival.low > 50%")[0].1,
-            Operand::Metric(Metric::GroupSurvival(0))
+            Side::Metric(AnyMetric::Run(RunMeasure::GroupSurvival(0)))
         );
         assert_eq!(parsed("server.evicted_keys == 0").len(), 1);
     }

@@ -129,10 +129,12 @@ fn failed(repetition: &Repetition) -> u64 {
 
 /// The time until the keys of all masters were served again.
 fn outage_s(repetition: &Repetition) -> f64 {
-    let recoveries = repetition.events.iter().flat_map(|event| &event.recoveries);
-    recoveries
-        .map(|one| one.first_success_s.unwrap_or(f64::INFINITY))
-        .fold(0.0, f64::max)
+    let outages = repetition.outages();
+    let after_events = outages
+        .list
+        .iter()
+        .filter_map(|outage| Some(outage.at_s - outage.event_s? + outage.recovery_s()));
+    after_events.fold(0.0, f64::max)
 }
 
 impl Answered {

@@ -430,7 +430,7 @@ fn invalid_recordings_are_reported_with_the_position() {
     fs::write(folder.path("cut.json"), &text[..text.len() / 2]).unwrap();
     fs::write(
         folder.path("newer.json"),
-        text.replacen("recording/1", "recording/9", 1),
+        text.replacen("recording/2", "recording/9", 1),
     )
     .unwrap();
     fs::write(folder.path("words.json"), "no JSON at all").unwrap();
@@ -527,9 +527,9 @@ fn two_targets_are_measured_in_alternation() {
         "3ms",
     ];
     let gated = folder.json(&arguments, "gate");
-    let pairs = gated["contest"]["pairs"].as_array().unwrap().len();
+    let pairs = gated["tests"][0]["samples"].as_array().unwrap().len();
     assert!([30, 60, 120].contains(&pairs), "{pairs} pairs");
-    assert_eq!(gated["contest"]["phase"], "read");
+    assert_eq!(gated["tests"][0]["phase"], "read");
     // The gate checks hit ratio, throughput, mean, median and p99 latency, the longest stall, CPU time and memory.
     let checks = gated["checks"].as_array().unwrap().iter();
     assert_eq!(checks.filter(|one| one["kind"] == "comparison").count(), 8);
@@ -591,7 +591,7 @@ fn two_targets_get_the_same_requests_of_a_trace() {
         "3ms",
     ];
     let gated = folder.json(&arguments, "gate");
-    let replays = gated["contest"]["replays"].as_array().unwrap();
+    let replays = gated["tests"][0]["replays"].as_array().unwrap();
     assert!(!replays.is_empty());
     for replay in replays {
         assert_eq!(replay["requests"], 600);
@@ -605,7 +605,7 @@ fn two_targets_get_the_same_requests_of_a_trace() {
             assert_eq!(cache["keys"], 100);
         }
     }
-    let ratio = gated["contest"]["decision"]["candidate"][0].clone();
+    let ratio = gated["tests"][0]["judgement"]["candidate"][0].clone();
     assert_eq!(
         (&ratio["metric"], &ratio["verdict"]),
         (&"hit_ratio".into(), &"same".into())

@@ -197,7 +197,10 @@ fn data_that_is_slow_to_build_is_loaded_again_unless_it_has_ttls() {
             is_reused,
             "{ttl}"
         );
-        assert_eq!(gate["contest"]["pairs"][29]["candidate"]["hit_ratio"], 1.0);
+        assert_eq!(
+            gate["tests"][0]["samples"][29]["candidate"]["hit_ratio"],
+            1.0
+        );
     }
 }
 
@@ -215,7 +218,7 @@ phases: [ mix: { operations: DEBUG SLEEP 0.008, clients: 6, count: 6 } ]",
     place.must_end(0, &format!("gate workload.yaml {servers} --metric memory --tolerance memory=1gb --pair 2ms --warm-up 2ms --out ab"));
     let gate = place.json("ab/gate.json");
     // A pair needs ten requests, so it has two time slices with one request per client. Three per client would give 18.
-    assert_eq!(gate["contest"]["pairs"][0]["candidate"]["requests"], 12);
+    assert_eq!(gate["tests"][0]["samples"][0]["candidate"]["requests"], 12);
     assert!(gate["notes"].to_string().contains("only once"), "{gate}");
 }
 

@@ -12,8 +12,7 @@ use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::RunError;
 use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
 use cachebench_stored::read;
-use cachebench_verdicts::gate::ab::Rules;
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{Rules, Verdict};
 use cachebench_workload as workload;
 
 use crate::common::wait::Deadline;
@@ -218,7 +217,7 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
     };
     let stopped_after = |wanted: usize| {
         let interrupt = StopFlag::new();
-        let observer = |course: AbProgress<'_>| match course {
+        let observer = |course: AbProgress| match course {
             AbProgress::Launching { .. } if wanted == 0 => interrupt.pull(),
             AbProgress::Measured { pairs, .. } if pairs == wanted => interrupt.pull(),
             _ => {}
@@ -232,8 +231,8 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
         )
     };
     let kept = stopped_after(3).expect("three pairs");
-    assert_eq!(kept.contested.outcome, Outcome::Interrupted);
-    assert_eq!((kept.contested.pairs.len(), kept.judgement.pairs), (3, 3));
+    assert_eq!(kept.outcome, Outcome::Interrupted);
+    assert_eq!((kept.samples.len(), kept.judgement.pairs), (3, 3));
     assert_eq!(kept.judgement.overall(), Verdict::CannotTell);
     assert!(matches!(stopped_after(0), Err(RunError::Interrupted)));
 }

@@ -336,7 +336,7 @@ fn the_texts_of_files_are_only_text() {
     printed(&place, "run workload.yaml --out out", 0);
     let file = place.out().join("recording.json");
     let mut recording: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
-    recording["warnings"] = [MISCHIEF].into_iter().collect();
+    recording["warnings"] = serde_json::json!([{ "text": MISCHIEF }]);
     for text in [
         "/server/name",
         "/plan/question",

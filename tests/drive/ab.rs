@@ -10,8 +10,7 @@ use cachebench_model::recording::records::Outcome;
 use cachebench_runner::RunError;
 use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
 use cachebench_verdicts::gate::AbResult;
-use cachebench_verdicts::gate::ab::{AbMetric, Amount, Judgement, Rules};
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, Judgement, Rules, Verdict};
 use cachebench_workload as workload;
 use embedded_server::server::fault_injection::{Fault, Rule};
 use embedded_server::{Config, Handle, Options, Server};
@@ -77,7 +76,7 @@ fn tested(
         phase: baseline.phases.len() - 1,
         timing: TIMING,
     };
-    let mut observer = |progress: AbProgress<'_>, _: Option<&Judgement>| {
+    let mut observer = |progress: AbProgress, _: Option<&Judgement>| {
         if let AbProgress::Measured { pairs, .. } = progress {
             after_pair(pairs);
         }
@@ -91,7 +90,7 @@ fn result(plans: &[Plan; 2], rules: &Rules) -> AbResult {
 
 fn verdicts(result: &AbResult) -> Vec<Verdict> {
     let judgement = &result.judgement;
-    assert_eq!(result.contested.outcome, Outcome::Complete);
+    assert_eq!(result.outcome, Outcome::Complete);
     judgement
         .candidate
         .iter()
@@ -182,10 +181,10 @@ fn equal_external_servers_pass_whatever_else_they_hold() {
         "{:?}",
         result.judgement
     );
-    for pair in &result.contested.pairs {
-        let [baseline, candidate] =
-            [pair.baseline, pair.candidate].map(|one| (one.requests, one.hit_ratio));
-        assert_eq!((baseline, pair.again), (candidate, None));
+    for pair in &result.samples {
+        let [baseline, candidate] = [pair.baseline.figures, pair.candidate.figures]
+            .map(|one| (one.requests, one.hit_ratio));
+        assert_eq!((baseline, &pair.again), (candidate, &None));
     }
 }
 

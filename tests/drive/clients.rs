@@ -1,6 +1,6 @@
 //! Tests runs whose requests are sent like those of a client library, and the recovery from failures.
 
-use cachebench_model::plan::{Measure, Metric};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{AppliedRecord, Recording};
 use cachebench_workload as workload;
@@ -148,7 +148,7 @@ expect: [ ioredis-6: mix.recovery > 0s ]
     .expect("a workload without flaws");
     let recording = run(&plan, |_| ()).expect("a run");
     let recovery = |variant: usize, measure| {
-        let metric = Metric::Phase(0, measure);
+        let metric = AnyMetric::Phase(0, Part::Whole, measure);
         let value = Selector::of(&plan, metric)?.value(&recording.variants[variant]);
         value.filter(|value| value.is_finite())
     };
@@ -157,16 +157,16 @@ expect: [ ioredis-6: mix.recovery > 0s ]
         let event = &repetition.events[0];
         // The time of an event counts from the first requests, not from the start of the connections.
         assert!(event.at_s >= repetition.phases[0].started_s + 0.5);
-        let nodes: Vec<&str> = event
-            .recoveries
-            .iter()
-            .map(|one| one.node.as_str())
-            .collect();
-        assert!(nodes.contains(&"master 1"), "{event:?}");
-        assert!(recovery(variant, Measure::Recovery).is_some(), "{event:?}");
+        let outages = repetition.outages_after(event);
+        let mut shards = outages.iter().map(|outage| outage.shard.as_deref());
+        assert!(shards.any(|shard| shard == Some("master 1")), "{outages:?}");
+        assert!(
+            recovery(variant, PhaseMeasure::Recovery).is_some(),
+            "{event:?}"
+        );
     }
-    assert_eq!(recovery(2, Measure::Recovery), None);
-    assert_eq!(recovery(2, Measure::RecoveryOldRate), None);
+    assert_eq!(recovery(2, PhaseMeasure::Recovery), None);
+    assert_eq!(recovery(2, PhaseMeasure::RecoveryOldRate), None);
     assert!(recording.expectations[0].held);
 }
 
@@ -186,12 +186,12 @@ client: redis-py-8.2
     )
     .expect("a workload without flaws");
     let recording = run(&plan, |_| ()).expect("a run");
-    let event = &recording.variants[0].repetitions[0].events[0];
-    let mut recoveries = event.recoveries.iter();
-    let recovery = recoveries.find(|one| one.node == "master 3");
+    let repetition = &recording.variants[0].repetitions[0];
+    let outages = repetition.outages_after(&repetition.events[0]);
+    let mut ended = outages.iter().filter(|outage| outage.has_ended);
     assert!(
-        recovery.is_some_and(|one| one.first_success_s.is_some()),
-        "{event:?}"
+        ended.any(|outage| outage.shard.as_deref() == Some("master 3")),
+        "{outages:?}"
     );
 }
 

@@ -129,10 +129,7 @@ fn commands_of_a_workload_are_counted_as_the_server_counts_them() {
         let own = server.all_calls().get("get").copied().unwrap_or_default();
         let lookups = (server.info("keyspace_hits"), server.info("keyspace_misses"));
         assert_eq!((reads.hits + own, reads.misses), lookups, "{command}");
-        let missing = reads
-            .reads_by_space
-            .get("(fields)")
-            .map_or(0, |fields| fields.misses);
+        let missing = reads.missing_fields;
         assert_eq!(missing, fields * reads.hits, "{command}");
         let timeline = recording.variants[0].repetitions[0].timeline.iter();
         assert_eq!(timeline.map(|one| one.hits).sum::<u64>(), reads.hits);

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::Event;
 use cachebench_simulator::{CacheSize, Policy, simulate, variants};
-use cachebench_stored::recording::StoredRecording;
 use cachebench_workload as workload;
 use redis::Commands as _;
 use serde_json::Value;
@@ -465,7 +464,7 @@ phases: [ read: {}, mix: { operations: { get: 1, mget: 1 }, keys: zipfian, count
 expect: [read.hits == 31, read.distinct == 31, read.errors == 0, mix.misses == 0]",
     );
     assert!(
-        !serde_json::to_string(&StoredRecording::from(&found))
+        !serde_json::to_string(&found)
             .expect("JSON")
             .contains("user:17")
     );

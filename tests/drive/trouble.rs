@@ -312,7 +312,7 @@ fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
             warm_up: length,
         },
     };
-    let observe = |progress: AbProgress<'_>| {
+    let observe = |progress: AbProgress| {
         if let AbProgress::Measured { pairs: 1, .. } = progress {
             server.kill();
         }
@@ -324,8 +324,7 @@ fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
         &mut |progress, _| observe(progress),
         &StopFlag::new(),
     )
-    .expect("one pair")
-    .contested;
+    .expect("one pair");
     let Outcome::Failed(why) = &result.outcome else {
         panic!("{:?}", result.outcome)
     };

@@ -309,8 +309,7 @@ fn a_password_never_reaches_a_description_or_a_recording() {
     let plan =
         parse("keys: { count: 10 }\nphases: [ save ]\ntarget: redis://ann:secret@host\n").unwrap();
     assert!(!describe(&plan).contains("secret"));
-    let stored = cachebench_stored::plan::frozen::Plan::from(&plan);
-    assert!(!serde_json::to_string(&stored).unwrap().contains("secret"));
+    assert!(!serde_json::to_string(&plan).unwrap().contains("secret"));
 }
 
 /// An override on the command line changes only the setting that it names.

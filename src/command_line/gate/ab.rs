@@ -333,7 +333,7 @@ pub(super) fn drive(
         tests: &pair.tests,
         are_phases_chosen: pair.are_phases_chosen,
     };
-    let tell = |name: &str, progress: AbProgress<'_>, judgement: Option<&Judgement>| {
+    let tell = |name: &str, progress: AbProgress, judgement: Option<&Judgement>| {
         if !is_quiet {
             show_progress(name, progress, judgement);
         }
@@ -353,9 +353,9 @@ pub(super) fn drive(
     Ok(result)
 }
 
-fn show_progress(test: &str, progress: AbProgress<'_>, judgement: Option<&Judgement>) {
+fn show_progress(test: &str, progress: AbProgress, judgement: Option<&Judgement>) {
     let text = match progress {
-        AbProgress::Looked(_) => {
+        AbProgress::Looked => {
             let result = judgement.map(format_interim_result).unwrap_or_default();
             return terminal::note(&format!("{test}: {result}"));
         }

@@ -209,7 +209,7 @@ fn judge_new_file(arguments: &mut Arguments, file: &TestFile) -> anyhow::Result<
 fn result_of(arguments: &Arguments, file: &TestFile) -> anyhow::Result<TestResult> {
     let mut verdict = None;
     let exit = judge(arguments, &mut verdict)?;
-    let is_complete = |verdict: &Explained| verdict.figures.outcome == Outcome::Complete;
+    let is_complete = |verdict: &Explained| verdict.outcome == Outcome::Complete;
     if exit == Exit::CouldNot && verdict.as_ref().is_some_and(is_complete) {
         anyhow::bail!(super::NOT_WRITTEN);
     }

@@ -195,8 +195,7 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
         }
         Ok(()) => judge(&arguments, &mut verdict),
     };
-    let figures = verdict.map(|verdict| verdict.figures);
-    let is_complete = figures.as_ref().map(|one| one.outcome == Outcome::Complete);
+    let is_complete = verdict.as_ref().map(|one| one.outcome == Outcome::Complete);
     let error = match (&ending, is_complete) {
         (Err(error), _) => Some(terminal::with_causes(error)),
         (Ok(_), None) => Some(RunError::Interrupted.to_string()),
@@ -206,7 +205,7 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
     let (output, error) = (&arguments.output, error.as_deref());
     let written = output.end(
         &arguments.subject,
-        figures.as_ref(),
+        verdict.as_ref(),
         arguments.strict,
         error,
     );
@@ -619,7 +618,6 @@ fn verdict(
     };
     let mut verdict = Explained::of(&results, &basis);
     verdict
-        .figures
         .notes
         .extend(result.notes.iter().cloned().chain(compared.notes));
     verdict
@@ -632,8 +630,8 @@ fn write_verdict(
     basis: &Basis<'_>,
     kept_verdict: &mut Option<Explained>,
 ) -> anyhow::Result<Exit> {
-    if verdict.figures.workload.is_empty() {
-        verdict.figures.workload = arguments
+    if verdict.workload.is_empty() {
+        verdict.workload = arguments
             .subject
             .file_stem()
             .unwrap_or_default()
@@ -673,7 +671,7 @@ fn publish(
     );
     drop(step);
     let printed = arguments.output.print(&verdict, kept.folder.as_deref());
-    let ending = kept_verdict.insert(verdict).verdict.ending;
+    let ending = kept_verdict.insert(verdict).decided.ending;
     printed?;
     if let Some(failure) = kept.failure {
         return Err(failure);

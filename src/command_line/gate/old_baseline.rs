@@ -50,6 +50,9 @@ pub(super) fn measure_again(
     } else {
         rerun.run(&plan)?
     };
+    again
+        .plan
+        .change_all(|own| own.later_labels.clone_from(&baseline.plan.later_labels));
     if settings::are_changed(baseline, &again) {
         return Err("its settings could not be restored from the recording".to_owned());
     }

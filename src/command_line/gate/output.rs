@@ -15,7 +15,7 @@ use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
 use cachebench_report as report;
 use cachebench_report::gate::many::{self, TestResults};
-use cachebench_report::gate::{Explained, GateFigures, junit, markdown};
+use cachebench_report::gate::{Explained, junit, markdown};
 use cachebench_report::plot_files::Pngs;
 use cachebench_report::{document, gate};
 use cachebench_support::input::{BadInput, opened};
@@ -158,17 +158,17 @@ impl Output {
         let mut kept = Kept::default();
         if let Some(folder) = folder {
             let pngs = self.png.wanted();
-            let folder = runs::folder_for(&verdict.figures.outcome, folder);
-            let folder = keep_recording(&mut kept, &mut verdict.figures, recording, folder, pngs);
-            verdict.context.report = recording.map(|_| report::PAGE_FILE.to_owned());
+            let folder = runs::folder_for(&verdict.outcome, folder);
+            let folder = keep_recording(&mut kept, verdict, recording, folder, pngs);
+            verdict.report = recording.map(|_| report::PAGE_FILE.to_owned());
             kept.folder = Some(keep_gate(&mut kept, verdict, folder, pngs));
         }
-        if verdict.context.traces.is_some() {
+        if verdict.traces.is_some() {
             self.png.ignore("a comparison of traces has no plots");
         } else if folder.is_none() {
             self.png.ignore("this gate writes no report; add --out DIR");
         }
-        let name = if verdict.figures.contest.is_some() || verdict.context.traces.is_some() {
+        let name = if !verdict.tests.is_empty() || verdict.traces.is_some() {
             gate::PAGE_FILE
         } else {
             report::PAGE_FILE
@@ -176,12 +176,12 @@ impl Output {
         let page = kept
             .folder
             .as_deref()
-            .or(stored.filter(|_| verdict.context.traces.is_none()))
+            .or(stored.filter(|_| verdict.traces.is_none()))
             .map(|folder| folder.join(name));
         let page = page.filter(|page| page.is_file());
         let found = || page.map(|page| link::to(&page, self.for_ci.markdown.as_deref()));
-        verdict.context.report = self.for_ci.report_url.clone().or_else(found);
-        let text = document::markdown::render(&verdict.figures.explain(&verdict.context, None));
+        verdict.report = self.for_ci.report_url.clone().or_else(found);
+        let text = document::markdown::render(&verdict.describe(None));
         if let Some(file) = &self.for_ci.markdown {
             kept.note(write_named("--markdown", file, &text));
         }
@@ -195,7 +195,7 @@ impl Output {
     pub(super) fn end(
         &self,
         subject: &Path,
-        figures: Option<&GateFigures>,
+        figures: Option<&Explained>,
         is_strict: bool,
         error: Option<&str>,
     ) -> anyhow::Result<()> {
@@ -224,7 +224,7 @@ impl Output {
         }
         let written =
             folder.map(|folder| format!("Written to {}: gate.html, gate.json", folder.display()));
-        let report = verdict.figures.explain(&verdict.context, None);
+        let report = verdict.describe(None);
         exit_code::unless_reader_left(self.format.print(verdict, &report, written))
     }
 }
@@ -235,7 +235,7 @@ fn no_result(subject: &Path, error: &str) -> String {
 
 pub(super) fn write_junit(
     file: &Path,
-    figures: Option<&GateFigures>,
+    figures: Option<&Explained>,
     is_strict: bool,
     error: Option<&str>,
 ) -> anyhow::Result<()> {
@@ -246,7 +246,7 @@ pub(super) fn write_junit(
 /// Writes the recording and its report. Returns their folder, which is a temporary one if `folder` cannot be written.
 fn keep_recording(
     kept: &mut Kept,
-    figures: &mut GateFigures,
+    verdict: &mut Explained,
     recording: Option<(&Recording, &Provenance)>,
     folder: PathBuf,
     pngs: Pngs,
@@ -269,9 +269,9 @@ fn keep_recording(
         .first()
         .and_then(|file| Path::new(file).parent())
         .map_or(folder, Path::to_owned);
-    figures.files.extend(files);
+    verdict.files.extend(files);
     let written = report::write_with_progress(recording, &[], &folder, pngs, &mut |_| {});
-    figures.files.extend(kept.note(written));
+    verdict.files.extend(kept.note(written));
     folder
 }
 
@@ -288,10 +288,7 @@ fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pn
             return folder;
         }
     };
-    let Explained {
-        figures, context, ..
-    } = verdict;
-    let fallback = runs::fallback_folder(&figures.workload);
+    let fallback = runs::fallback_folder(&verdict.workload);
     let (folder, written) = match write_text(&folder.join(GATE_FILE), &json) {
         Err(error) => match write_text(&fallback.join(GATE_FILE), &json) {
             Ok(written) => {
@@ -306,11 +303,11 @@ fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pn
         },
         written => (folder, written),
     };
-    figures.files.extend(kept.note(written));
-    let drawn = kept.note(gate::write_page(figures, context, &folder, pngs));
+    verdict.files.extend(kept.note(written));
+    let drawn = kept.note(gate::write_page(verdict, &folder, pngs));
     // The picture of the gate replaces that of the run.
-    figures.files.retain(|file| !drawn.contains(file));
-    figures.files.extend(drawn);
+    verdict.files.retain(|file| !drawn.contains(file));
+    verdict.files.extend(drawn);
     folder
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub const SLOTS: u16 = 16_384;
 
 /// An action on a cluster at a given time in a phase.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
     /// The index of the phase in which the action starts. An action that is still in progress at the end of the phase
     /// ends with it.
@@ -24,7 +24,7 @@ pub struct Event {
 }
 
 /// An action on the nodes of a cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ClusterAction {
     /// Stops a node at once, as in a crash.
@@ -49,6 +49,7 @@ pub enum ClusterAction {
     },
     /// Moves hash slots with their keys from one master to another.
     MigrateSlots(SlotMove),
+    /// Adds a server, or removes one.
     Resize(Resize),
 }
 
@@ -77,10 +78,11 @@ pub enum ClusterNode {
 }
 
 /// The action that adds a server to those that have keys, or removes one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Resize {
     /// The number of the server, from 1.
     pub server: u32,
+    /// Whether the server is added, and not removed.
     pub adds: bool,
 }
 

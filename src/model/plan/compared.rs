@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Plan;
@@ -11,7 +12,7 @@ use super::Plan;
 pub use super::labels::SEPARATOR;
 
 /// One entry of `compare`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Dimension {
     /// Such as `clients` or `maxmemory-policy`.
     pub name: String,
@@ -65,7 +66,7 @@ impl Dimension {
 }
 
 /// The place of a variant in the comparison.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Position {
     /// The index of its value in each dimension.
     pub values: Vec<usize>,
@@ -74,8 +75,9 @@ pub struct Position {
 }
 
 /// What `compare` varies, if it has a setting of [`Dimension::OF_THE_PLAN`]. Otherwise both lists are empty.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Matrix {
+    /// The entries of `compare`.
     pub dimensions: Vec<Dimension>,
     /// One for each variant.
     pub positions: Vec<Position>,
@@ -112,11 +114,41 @@ impl Matrix {
 }
 
 /// The plans of a workload that compares loads or targets.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Compared {
+    /// What is compared, and the place of each variant in it.
     pub matrix: Matrix,
     /// The plans to which the positions of the matrix refer. None of them compares anything itself.
     pub plans: Vec<Plan>,
+}
+
+/// Stores the field `compared` of a plan.
+pub(super) mod shared {
+    use serde::de::Error as _;
+    use serde::{Deserializer, Serializer};
+
+    use super::{Arc, Compared, Deserialize, Plan, Serialize};
+
+    pub(in crate::plan) fn serialize<S: Serializer>(
+        compared: &Option<Arc<Compared>>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        compared.as_deref().serialize(serializer)
+    }
+
+    pub(in crate::plan) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<Arc<Compared>>, D::Error> {
+        let Some(compared) = Option::<Compared>::deserialize(deserializer)? else {
+            return Ok(None);
+        };
+        if compared.plans.is_empty() || compared.plans.iter().any(Plan::has_own_plans) {
+            return Err(D::Error::custom(
+                "`compared` needs plans that compare nothing themselves",
+            ));
+        }
+        Ok(Some(Arc::new(compared)))
+    }
 }
 
 static NO_MATRIX: Matrix = Matrix {

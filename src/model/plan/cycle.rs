@@ -2,11 +2,13 @@
 
 use std::ops::Range;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::KeyDistribution;
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// A fixed order of operations that each client repeats.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Cycle {
     /// The index of an operation, and how often it is sent in a row.
     pub steps: Vec<(usize, u64)>,
@@ -19,9 +21,12 @@ pub struct Cycle {
 }
 
 /// The keys of some operations of a cycle.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SeparateKeys {
+    /// The indices of the operations.
     pub operations: Vec<usize>,
+    /// The numbers of their keys.
     pub keys: Range<u64>,
+    /// The distribution of their requests over these keys.
     pub order: KeyDistribution,
 }

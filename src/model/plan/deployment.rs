@@ -13,14 +13,16 @@ pub const SENTINEL_DIRECTIVES: [&str; 3] = [
 ];
 
 /// The protocol and the arrangement of the servers of a target.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Deployment {
+    /// The protocol that the servers speak.
     pub wire: Wire,
+    /// How the servers work together.
     pub servers: Servers,
 }
 
 /// The protocol that the servers speak.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Wire {
     /// The Redis protocol, in the version that the endpoint names.
@@ -43,7 +45,7 @@ impl Wire {
 }
 
 /// How the servers of a target work together.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Servers {
     /// One server, or a Redis Cluster.
@@ -58,9 +60,11 @@ pub enum Servers {
 }
 
 /// How a client finds the server of a key.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sharding {
+    /// How the hash of a key selects a server.
     pub hashing: Hashing,
+    /// The hash function for keys.
     pub hash: KeyHash,
 }
 
@@ -123,7 +127,7 @@ impl fmt::Display for KeyHash {
 }
 
 /// What a client needs to ask Sentinels for a master.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sentinels {
     /// The name under which the Sentinels monitor the master.
     pub name: String,

@@ -78,20 +78,6 @@ impl Listed {
         }
     }
 
-    /// The URL with the login on the Sentinels, but without that on the servers, the database and the settings for TLS.
-    pub fn bare_url(&self) -> String {
-        let mut settings = self.settings();
-        if let Servers::Sentinel(Sentinels { user, password, .. }) = &self.deployment.servers {
-            let login = [("sentinel_username", user), ("sentinel_password", password)];
-            let login = login.into_iter().filter(|(_, value)| !value.is_empty());
-            settings
-                .extend(login.map(|(name, value)| {
-                    format!("{name}={}", utf8_percent_encode(value, ENCODED))
-                }));
-        }
-        self.url(false, None, &settings)
-    }
-
     /// The settings that differ from the defaults, without the login.
     fn settings(&self) -> Vec<String> {
         let mut settings = Vec::new();

@@ -1,10 +1,12 @@
 //! Keys that are already in the server. A run only reads them: they get no prefix, and nothing is written or deleted.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, PhaseEnd, Plan};
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// How a run learns the names of keys that are already in the server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ExistingKeys {
     /// The keys have the names that the plan gives them.
@@ -13,10 +15,12 @@ pub enum ExistingKeys {
     Found(KeySearch),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// The keys that SCAN looks for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct KeySearch {
-    /// The options MATCH and TYPE of SCAN.
+    /// The option MATCH of SCAN.
     pub pattern: String,
+    /// The option TYPE of SCAN.
     pub key_type: Option<String>,
     /// The names of the phases that request each key once, because they have no end of their own.
     pub each_once: Vec<String>,

@@ -9,7 +9,7 @@ pub struct Following {
     /// Who has decided whether survival is checked.
     pub source: SurvivalSource,
     /// So many of the last survival groups follow from the phases, and are not written in the workload.
-    #[serde(skip)]
+    #[serde(default)]
     pub implied_groups: usize,
     /// Whether an option asks for the fates of a trace's keys.
     pub wants_fates: bool,
@@ -26,10 +26,4 @@ pub enum SurvivalSource {
     Implied,
     /// The workload has `survival: false`.
     Declined,
-}
-
-impl Following {
-    pub fn is_default(&self) -> bool {
-        *self == Self::default()
-    }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{KeyDistribution, Ttl};
 
 /// The traffic of all key spaces.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KeyTraffic {
     /// One entry for each key space of the plan, in the same order.
     pub spaces: Vec<SpaceTraffic>,
@@ -25,8 +25,9 @@ pub struct KeyTraffic {
 }
 
 /// A phase that writes random living keys, in place of the long traffic that would leave them in the cache.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KeyFill {
+    /// The index of the phase.
     pub phase: usize,
     /// The place of a class among those of all key spaces, the index of an operation, and how often it is sent.
     pub writes: Vec<(usize, u16, f64)>,
@@ -35,8 +36,9 @@ pub struct KeyFill {
 }
 
 /// The data and the traffic of one key space.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SpaceTraffic {
+    /// The data type of the keys.
     pub key_type: KeyType,
     /// The number of values in each key.
     pub elements: u32,
@@ -44,14 +46,16 @@ pub struct SpaceTraffic {
     pub ttl: Ttl,
     /// The share of the reads that restart the TTL.
     pub sliding: f64,
+    /// The keys, divided by how they are used.
     pub classes: Vec<KeyClass>,
 }
 
 /// Keys of a key space that are used in the same way.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KeyClass {
     /// The numbers of all keys that the class has during the run.
     pub keys: Range<u64>,
+    /// Which of the keys get requests.
     pub members: Members,
     /// Requests per second for living keys, by the index of their operation.
     pub later: Vec<(u16, f64)>,
@@ -60,11 +64,13 @@ pub struct KeyClass {
 }
 
 /// Which keys of a class get requests.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub enum Members {
     /// The same keys at all times.
     Lasting {
+        /// The distribution of requests over the keys.
         order: KeyDistribution,
+        /// Whether the popular keys are spread over the range.
         scattered: bool,
     },
     /// Keys are born in the order of their numbers, and `alive` of them get requests at any time.
@@ -72,11 +78,13 @@ pub enum Members {
 }
 
 /// The request with which an operation begins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Meaning {
     /// The index of the operation in the phase.
     pub operation: u16,
+    /// The index of the key space.
     pub space: usize,
+    /// What the request does with its key.
     pub request: KeyRequest,
     /// Whether a read restarts the TTL.
     pub slides: bool,

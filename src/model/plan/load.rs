@@ -15,23 +15,29 @@ use super::keys::{KeySpace, Space, Values};
 use super::masked::mask_arguments;
 use super::operation::{Effect, Operation};
 use super::search::Search;
-use super::{Cycle, PhaseOptions, TimeNotation};
+use super::{Cycle, PhaseOptions, TimeNotation, is_default};
 
 /// One step of a workload, which sends requests or pauses.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Phase {
     /// The name of the phase in expectations and plots, which is unique in the workload.
     pub name: String,
     /// Whether the phase starts together with the phase before it, as in `parallel`, and not after it.
+    #[serde(default)]
     pub beside: bool,
     /// The requests that the phase sends, or the length of its pause.
     pub action: Action,
     /// Whether the answer of a report leaves the phase out.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub is_warm_up: bool,
     /// Whether it has `warm_up: auto`. Its end is only a limit, until the caches are known.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub lasts_until_steady: bool,
     /// Whether it is a `flood` with a name from the workload, instead of the usual one.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub is_named_flood: bool,
+    /// The search for the highest rate, if the phase has one.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub search: Option<Search>,
 }
 
@@ -69,6 +75,14 @@ impl Phase {
             is_named_flood: _,
             search: _,
         } = self;
+        let mut action = action.clone();
+        if let Action::Load(load) = &mut action {
+            load.options.keep_only_compared();
+            // Baselines of releases that could not learn from a trace must stay comparable.
+            if let Some(trace) = &mut load.recorded {
+                trace.learns = false;
+            }
+        }
         let mut settings = json!({ "name": name, "beside": beside, "action": action });
         // `is_repeated` alone is not compared, so that the results of `memtier` stay comparable with those of releases without it.
         let values = &self.options().values;
@@ -156,7 +170,7 @@ impl Phase {
 }
 
 /// What a phase does: it sends requests, or it pauses.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[expect(clippy::large_enum_variant, reason = "nearly all phases are loads")]
 pub enum Action {
@@ -167,7 +181,7 @@ pub enum Action {
 }
 
 /// The requests of a phase.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Load {
     /// The operations of the phase. The shares of those that are chosen at random add up to 1. The others have the
     /// share 0, because they follow another operation or come from a trace.
@@ -178,6 +192,7 @@ pub struct Load {
     pub order: KeyDistribution,
     /// Whether a permutation spreads the popular keys over the range, so that they are not neighbours. Phases with the
     /// same range use the same permutation.
+    #[serde(default)]
     pub scattered: bool,
     /// When the phase ends: after a number of requests, after a time, or both.
     pub until: PhaseEnd,
@@ -190,15 +205,20 @@ pub struct Load {
     /// The time to live of written keys, for the operations that set one.
     pub ttl: Ttl,
     /// The cluster nodes that receive read-only commands.
+    #[serde(default)]
     pub read_from: ReadFrom,
     /// Which replies get lost, as if the network failed after the server had executed the request.
+    #[serde(default)]
     pub lost_replies: LostReplies,
     /// The trace that the phase replays. It then determines the requests, and `keys`, `order` and `pace` have no
     /// effect.
     pub recorded: Option<Box<RecordedTrace>>,
     /// The channels and subscribers of a phase that publishes messages.
     pub fan_out: Option<Box<FanOut>>,
+    /// How the commands use their connection, and the other settings that few phases have.
+    #[serde(default)]
     pub options: PhaseOptions,
+    /// The fixed order of the operations, unless they are drawn at random.
     pub cycle: Option<Cycle>,
 }
 
@@ -342,7 +362,7 @@ pub enum ReadFrom {
 }
 
 /// A trace that a phase replays.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RecordedTrace {
     /// The path of the trace file, or those of several logs that are merged by their times. `-` is the standard input.
     pub files: Vec<PathBuf>,
@@ -354,8 +374,7 @@ pub struct RecordedTrace {
     pub prefix: String,
     /// The size and hash of the trace file. They are absent in a plan that was not run.
     pub content: Option<TraceContent>,
-    /// Whether the trace itself decides what follows a miss. That is not compared, so that baselines of releases without it fit.
-    #[serde(skip)]
+    /// Whether the trace itself decides what follows a miss.
     pub learns: bool,
 }
 
@@ -409,7 +428,7 @@ pub struct TraceContent {
 }
 
 /// The format of a trace file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TraceFormat {
     /// libCacheSim's oracleGeneral: little-endian records of 24 bytes with the time (u32, seconds), the object ID
@@ -443,6 +462,25 @@ pub enum NumberedFormat {
 }
 
 impl TraceFormat {
+    /// The format as it is compared. Early baselines cannot tell a column `time (in days)` from the column `time` in days.
+    #[must_use]
+    pub fn comparable(&self) -> Self {
+        let mut format = self.clone();
+        if let Self::Csv(columns) = &mut format
+            && let Some(time) = &mut columns.time
+        {
+            let suffix = match columns.time_unit {
+                Some(TimeNotation::Days) => " (in days)",
+                Some(TimeNotation::DayFirst) => " (day first)",
+                Some(TimeNotation::MonthFirst) => " (month first)",
+                _ => return format,
+            };
+            time.push_str(suffix);
+            columns.time_unit = None;
+        }
+        format
+    }
+
     /// Whether the format can record the time of each request.
     #[must_use]
     pub fn has_times(&self) -> bool {
@@ -456,7 +494,7 @@ impl TraceFormat {
 
 /// The columns of a CSV trace. Each is given by its name in the first line or by its number, counted from 1. Only the
 /// key column is required.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TraceColumns {
     /// The column with the key.
     pub key: String,
@@ -473,6 +511,7 @@ pub struct TraceColumns {
     /// The unit of the time column. If it is absent, it is derived from the first time.
     pub time_unit: Option<TimeNotation>,
     /// The meaning of words in the operation column. Lines whose word has no operation are skipped.
+    #[serde(default)]
     pub operations: Vec<(String, Option<TraceOperation>)>,
 }
 

@@ -80,7 +80,7 @@ pub(super) fn mask_application(application: &mut Option<Box<Application>>) {
     }
 }
 
-/// The password of the server itself stays, because no stored form has it.
+/// The password of the server itself stays, because it is never serialized.
 pub(super) fn mask_target(target: &mut Target) {
     if let Target::Endpoint(endpoint) = target
         && let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers

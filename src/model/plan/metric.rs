@@ -1,8 +1,6 @@
 //! The catalogue of metrics: for each its name, its unit, whether a higher value is better, how repetitions combine, and
 //! what it means. `recording::metric` reads the values, and `docs/metrics.md` is generated from the rows below.
-//!
-//! The public enums [`Measure`] and [`Metric`] are exhaustive, so they get no new variants. [`PhaseMeasure`] and [`AnyMetric`] have
-//! all rows, and the public enums convert into them.
+//! Recordings name a metric as its row does.
 
 mod any;
 #[macro_use]
@@ -142,8 +140,7 @@ impl Definition {
 catalogue! {
     /// A value that is measured in one phase, such as its hit ratio.
     #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-    #[serde(rename_all = "snake_case")]
-    pub enum Measure {
+    pub enum PhaseMeasure {
         /// The number of replies, including error replies.
         "operations" => Operations, Count, Higher, Mean, Speed, Requests;
         /// The number of replies per second.
@@ -213,11 +210,6 @@ catalogue! {
         "latency.pN" as "pN" => LatencyPercentile(at: f64), Seconds, Lower, Pooled, Speed, Latency;
         /// The delivery time at a percentile from 0 to 100, where a lost delivery counts as slower than any other.
         "delivery.pN" => DeliveryPercentile(at: f64), Seconds, Lower, Pooled, Speed, Delivery;
-    }
-
-    /// A value that is measured in one phase: a [`Measure`], or one of the rows that follow.
-    #[derive(Debug, Clone, Copy, PartialEq)]
-    pub enum PhaseMeasure {
         /// The CPU time (user and system) of the server, or of all nodes of a cluster, divided by the number of replies.
         "cpu_per_request" as "server CPU per request" => CpuPerRequest, Seconds, Lower, Mean, Speed, ServerCpu;
         /// The highest number of scheduled requests per second that meets the objective in `rate: { highest: … }`; 0 if none does.
@@ -301,7 +293,7 @@ catalogue! {
 
 catalogue! {
     /// A value that is measured in a whole repetition. The number is the index of a survival group.
-    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
     pub enum RunMeasure {
         /// The share of a survival group's written keys that are still present after the last phase.
         "survival.GROUP" as "GROUP keys still present" => GroupSurvival(group: usize), Share, Higher, Mean, Keys, Survival;
@@ -354,9 +346,11 @@ catalogue! {
 }
 
 /// A percentile of the eviction age of a survival group, or without one of all keys.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AgePercentile {
+    /// The index of the survival group.
     pub group: Option<usize>,
+    /// The percentile, from 1 to 100.
     pub percent: u8,
 }
 
@@ -632,82 +626,20 @@ impl PhaseMeasure {
     }
 }
 
-/// A value measured in one variant, in the base unit. Over several repetitions it is the mean, for latencies the value
-/// from the merged histogram, and for a peak the largest value.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Metric {
-    /// `survival.GROUP`: the share of a survival group's keys that are still present. The number is an index into
-    /// [`Survival::groups`](super::Survival::groups).
-    GroupSurvival(usize),
-    /// `survival.fidelity`: the share of the surviving keys that an exact LRU policy would have kept too.
-    Fidelity,
-    /// `PHASE.MEASURE`, such as `mix.hit_ratio`: a value measured in one phase. The number is an index into
-    /// [`Plan::phases`](super::Plan::phases).
-    Phase(usize, Measure),
-    /// `PHASE.OPERATION.MEASURE`, such as `mix.get.latency.p99`: the number of replies or a latency of one operation.
-    /// The numbers are indices into [`Plan::phases`](super::Plan::phases) and
-    /// [`Load::operations`](super::Load::operations).
-    Operation(usize, usize, Measure),
-    /// `PHASE.SPACE.MEASURE`, such as `mix.sessions.hit_ratio`: the hits, misses or hit ratio of one key space. The
-    /// numbers are indices into [`Plan::phases`](super::Plan::phases) and
-    /// [`KeySpace::spaces`](super::KeySpace::spaces).
-    Space(usize, usize, Measure),
-    /// `read_back.lost`: the number of keys whose last acknowledged write was lost, and of lost increments of counters and lists.
-    LostWrites,
-    /// `server.evicted_keys`: the number of keys that the server evicted.
-    EvictedKeys,
-    /// `server.used_memory`: the highest memory use of the server that was sampled, in bytes.
-    UsedMemory,
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn only_a_change_for_the_worse_counts() {
-        assert_eq!(
-            PhaseMeasure::HitRatio
-                .definition()
-                .better
-                .worse_by(0.5, 0.9),
-            0.0
-        );
-        assert_eq!(
-            PhaseMeasure::HitRatio
-                .definition()
-                .better
-                .worse_by(0.75, 0.5),
-            0.25
-        );
-        assert_eq!(
-            RunMeasure::EvictedKeys
-                .definition()
-                .better
-                .worse_by(10.0, 4.0),
-            0.0
-        );
-        assert_eq!(
-            RunMeasure::EvictedKeys
-                .definition()
-                .better
-                .worse_by(4.0, 10.0),
-            6.0
-        );
-        assert_eq!(
-            PhaseMeasure::Distinct
-                .definition()
-                .better
-                .worse_by(4.0, 3.0),
-            1.0
-        );
-        assert_eq!(
-            PhaseMeasure::Distinct
-                .definition()
-                .better
-                .worse_by(3.0, 4.0),
-            1.0
-        );
+        let hit_ratio = PhaseMeasure::HitRatio.definition().better;
+        assert_eq!(hit_ratio.worse_by(0.5, 0.9), 0.0);
+        assert_eq!(hit_ratio.worse_by(0.75, 0.5), 0.25);
+        let evicted_keys = RunMeasure::EvictedKeys.definition().better;
+        assert_eq!(evicted_keys.worse_by(10.0, 4.0), 0.0);
+        assert_eq!(evicted_keys.worse_by(4.0, 10.0), 6.0);
+        let distinct = PhaseMeasure::Distinct.definition().better;
+        assert_eq!(distinct.worse_by(4.0, 3.0), 1.0);
+        assert_eq!(distinct.worse_by(3.0, 4.0), 1.0);
     }
 }

@@ -1,7 +1,6 @@
 //! The plan of a run: a workload with all defaults filled in, all names resolved and all quantities converted.
 //!
-//! The load generator, the targets and the reports all work from a [`Plan`]. `stored/plan/` has the form in
-//! which a recording contains it.
+//! The load generator, the targets and the reports all work from a [`Plan`], and recordings contain it.
 
 mod application;
 pub mod clean_up;
@@ -79,7 +78,7 @@ pub use load::{
 pub use masked::{hide_scripts, may_have_passwords, texts_mut};
 pub use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;
-pub use metric::{Better, Measure, Metric, Unit};
+pub use metric::{Better, Unit};
 pub use operation::parts;
 pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
@@ -100,8 +99,13 @@ pub use target::{LRU_TICK, MEMORY_LIKE};
 pub use time_notation::TimeNotation;
 pub use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
 
+/// Files leave out the settings that most plans do not use.
+fn is_default<T: Default + PartialEq>(setting: &T) -> bool {
+    *setting == T::default()
+}
+
 impl Plan {
-    /// Begins the warning of a plan with events whose writes cannot be read back. Stored plans have only its sentence.
+    /// Begins the warning of a plan with events whose writes cannot be read back.
     pub const NO_READ_BACK: &str = "the run does not look for lost writes";
     /// The same for events that the target of the command line cannot have.
     pub const NO_EVENTS: [&str; 2] = ["the run ignores the `events`", "the run ignores the events"];
@@ -446,11 +450,12 @@ pub struct Variant {
 }
 
 /// A condition that the results must meet, such as `mix.hit_ratio > 90%`.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Expectation {
     /// The condition as the user wrote it.
     pub text: String,
     /// The variants that must meet the condition, as indices into [`Plan::variants`].
+    #[serde(rename = "cells")]
     pub variants: Vec<usize>,
     /// Such as `mix.hit_ratio` and `90%`.
     pub sides: [Side; 2],
@@ -465,10 +470,12 @@ impl Expectation {
 }
 
 /// One side of an expectation.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Side {
     /// A constant in the base unit: seconds, bytes, a ratio from 0 to 1, a count, or a number per second.
     Number(f64),
+    /// A measured value, such as the hit ratio of a phase.
     Metric(AnyMetric),
 }
 

@@ -3,12 +3,14 @@
 //! Each command of a sequence is an operation of its own, which follows the one before it. So all code that looks at operations, such
 //! as the permissions for external servers, sees every command.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::reply_check::ReplyCheck;
-use super::{Load, NewEachWrite, Operation, Ttl, Values};
+use super::{Load, NewEachWrite, Operation, Ttl, Values, is_default};
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+/// The settings that few phases have.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PhaseOptions {
     /// The number of requests after which a client replaces its connection.
@@ -22,17 +24,17 @@ pub struct PhaseOptions {
     /// the key comes from all keys of the phase, and its key space decides which of the group is sent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chosen_by_key: Vec<Vec<usize>>,
-    /// The conditions that [`Handling::check`] refers to. Files keep them beside the handling.
-    #[serde(skip)]
+    /// The conditions that [`Handling::check`] refers to.
+    #[serde(skip_serializing_if = "is_default")]
     pub checks: Vec<ReplyCheck>,
-    /// Files keep it in a field of its own, because the form of the other options is released.
-    #[serde(skip)]
+    /// How the clients divide their requests among the masters.
+    #[serde(skip_serializing_if = "is_default")]
     pub cluster_pipeline: ClusterPipeline,
-    /// Files keep it in a field of its own.
-    #[serde(skip)]
+    /// What the phase must achieve for the later ones.
+    #[serde(skip_serializing_if = "is_default")]
     pub preparation: Preparation,
-    /// Files keep it in a field of its own.
-    #[serde(skip)]
+    /// What the phase adds to the values of the workload.
+    #[serde(skip_serializing_if = "is_default")]
     pub values: PhaseValues,
     /// In the scaled-down plan of a simulation, the share of the workload's keys that it has. No file has such a plan.
     #[serde(skip)]
@@ -40,9 +42,7 @@ pub struct PhaseOptions {
 }
 
 /// What a phase must achieve, so that the later ones find their data.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Preparation {
     /// Whether the phase is a `setup`, in which an error ends the run.
@@ -52,7 +52,7 @@ pub struct Preparation {
 }
 
 /// What a phase adds to the `values` of the workload.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PhaseValues {
     /// The values that replace those of the workload.
@@ -64,9 +64,7 @@ pub struct PhaseValues {
 }
 
 /// How the clients divide their requests among the masters of a cluster, or among sharded servers.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "cluster_pipeline", rename_all = "snake_case")]
 pub enum ClusterPipeline {
     /// Each client connects to all masters, and its pipeline is split among them, as in client libraries.
@@ -78,7 +76,8 @@ pub enum ClusterPipeline {
     EachMaster,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// How one command of a phase is sent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CommandOptions {
     /// Whether the operation that follows is sent together with this one, without waiting for the reply.
@@ -91,15 +90,13 @@ pub struct CommandOptions {
     pub cursor: Option<usize>,
     /// The largest number of calls in one iteration with a cursor.
     pub restart_after: Option<u64>,
-    /// Files keep it in a field of its own, because the form of the other options is released.
-    #[serde(skip)]
+    /// What the load generator does besides sending the command.
+    #[serde(skip_serializing_if = "is_default")]
     pub handling: Handling,
 }
 
 /// What the load generator does with a command besides sending it as it is written.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Handling {
     /// The number of elements in a collection that is too large for one command. The operation shows the first of its commands.
@@ -146,6 +143,23 @@ impl TransactionCommand {
 }
 
 impl PhaseOptions {
+    /// Resets the options in which results may differ and still be compared.
+    pub(super) fn keep_only_compared(&mut self) {
+        #[rustfmt::skip]
+        let Self {
+            commands, checks, cluster_pipeline, preparation, values,
+            reconnect_every: _, space_ttls: _, chosen_by_key: _, key_share: _,
+        } = self;
+        for command in commands {
+            command.handling = Handling::default();
+        }
+        checks.clear();
+        *cluster_pipeline = ClusterPipeline::default();
+        *preparation = Preparation::default();
+        // The phase compares its own values separately.
+        *values = PhaseValues::default();
+    }
+
     pub fn command(&self, operation: usize) -> CommandOptions {
         self.commands.get(operation).copied().unwrap_or_default()
     }

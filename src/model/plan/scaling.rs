@@ -3,10 +3,13 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::{FollowUp, FollowUpCondition, Operation, Phase, PhaseEnd, Plan, Ttl};
 
 /// What `capacity` with `scale: true` asks for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Scaling {
     /// The number of keys in the workload that stands for a full server.
     pub keys: u64,

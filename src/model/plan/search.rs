@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Plan;
 
 /// The settings of a search for the highest rate. The phase itself stores the first rate and the length of the last trial.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Search {
+    /// The name of the phase.
     pub phase: String,
     /// Conditions such as `p99 < 2ms`, all of which must hold.
     pub objective: Vec<String>,

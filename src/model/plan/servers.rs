@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::metric::Topic;
 use super::{
-    Capacity, ClockKind, Deployment, Endpoint, Plan, Resize, Servers, Side, Target, Timeouts,
-    Variant, memcached_options,
+    Capacity, ClockKind, Deployment, Plan, Resize, Servers, Side, Target, Timeouts, Variant,
+    memcached_options,
 };
 use cachebench_support::words::counted;
 
@@ -53,15 +53,6 @@ impl Plan {
         self.events.iter().any(|event| event.phase == phase)
             || matches!(self.deployment().servers, Servers::Sentinel(_))
             || self.target.is_external() && self.has_hash_slots()
-    }
-
-    /// Whether the target is a running server or service with a single address.
-    pub fn has_one_address(&self) -> bool {
-        let is_alone = |endpoint: &Endpoint| endpoint.addresses().len() == 1;
-        self.target.endpoint().is_some_and(is_alone)
-            && self.application.is_none()
-            && !self.has_hash_slots()
-            && self.deployment().servers == Servers::Plain
     }
 
     /// The time limits of a run. An objective for `recovery` announces an outage, so the run waits for a little longer than it allows.

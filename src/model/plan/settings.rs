@@ -1,8 +1,12 @@
 //! All settings of a plan, and the code that must decide on each of them. That code names every field, so a new one does not compile
-//! until it is decided here and in `stored/plan/`.
+//! until it is decided here. Recordings store the plan as it is declared, so a new field needs `#[serde(default)]`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use serde_json::{Map, Value, json};
 
@@ -14,17 +18,18 @@ use super::outside_files::OutsideFile;
 use super::{
     Application, Capacity, Client, ClockKind, Directive, Event, ExistingKeys, Expectation,
     KeySpace, KeyTraffic, Phase, Scaling, Servers, SpawnCommand, Survival, SurvivalCsv, Target,
-    Threads, Timeouts, ValueOptions, Values, Variant,
+    Threads, Timeouts, ValueOptions, Values, Variant, is_default,
 };
 
 /// Everything that a run needs to know about its workload.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Plan {
     /// The short name of the workload, which appears in file names and titles.
     pub name: String,
     /// The question that the workload answers, in one sentence, or an empty text.
     pub question: String,
     /// The words with which answers speak of phases, keys, variants and metrics.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub labels: super::Labels,
     /// The seed of all random choices in a run.
     pub seed: u64,
@@ -33,15 +38,20 @@ pub struct Plan {
     /// The number of requests after which the virtual clock advances by one second, if no rate and no trace give the
     /// times of the requests. It is absent if the clock is real. In recordings without it, the virtual clock stood
     /// still during a phase.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub nominal_rate: Option<f64>,
     /// Time limits for connecting, for a reply, and for a server that sends no replies at all.
+    #[serde(default)]
     pub timeouts: Timeouts,
     /// The number of threads of the load generator.
+    #[serde(default)]
     pub threads: Threads,
     /// The clients that send the requests.
+    #[serde(default, skip_serializing_if = "Client::is_plain")]
     pub client: Client,
     /// The application servers that answer the requests of all phases. It is absent if the requests go to the cache
     /// itself.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub application: Option<Box<Application>>,
     /// The server directives that apply to all variants. A variant can override them.
     pub directives: Vec<Directive>,
@@ -49,6 +59,7 @@ pub struct Plan {
     pub capacity: Capacity,
     /// How much the number of keys that fit into the server may differ from the number in `capacity`, as a share of
     /// that number. A run with a larger difference is refused.
+    #[serde(default)]
     pub capacity_tolerance: f64,
     /// The keys of the workload.
     pub keys: KeySpace,
@@ -59,73 +70,120 @@ pub struct Plan {
     /// The phases in the order of the workload file.
     pub phases: Vec<Phase>,
     /// The actions on cluster nodes during the run, in order of phase and time.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub events: Vec<Event>,
     /// Whether all acknowledged writes are read again after the last phase, to find lost ones.
+    #[serde(default)]
     pub read_back: bool,
     /// Whether the run checks which keys are still present after the last phase.
     pub survival: Survival,
+    /// Who has decided on `survival`, and whether the fates of keys are wanted.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub following: super::following::Following,
     /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
+    #[serde(rename = "cells")]
     pub variants: Vec<Variant>,
     /// The number of repetitions of each variant. Repetitions of different variants alternate.
     pub repeat: u32,
     /// The conditions that the results of the run must meet.
     pub expect: Vec<Expectation>,
     /// The conditions that end the run at once, as the workload has them.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub stop_if: Vec<String>,
     /// Where `nominal_rate` comes from.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub rate_source: RateSource,
     /// How the servers work together that cachebench starts. An [`Endpoint`](super::Endpoint) says that itself.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub servers: Servers,
     /// It is empty unless cachebench starts a program with arguments or an environment.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub spawn_command: SpawnCommand,
     /// The permission `evict` on a server that was already running.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub allows_evict: bool,
     /// The permission `overwrite` there.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub allows_overwrite: bool,
     /// The permission `scripts` there.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub allows_scripts: bool,
     /// The permission `modules` there.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub allows_modules: bool,
     /// Whether the target has turned out to be a replica, on which the run only reads.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub is_on_replica: bool,
     /// The setting `key_prefix`. [`Self::key_prefix`] is the whole prefix.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub chosen_prefix: String,
+    /// When the keys of the workload are deleted from a server that was already running.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub clean_up: CleanUp,
+    /// It is present if the workload is scaled to the memory limit of the server.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub scaling: Option<Scaling>,
     /// It is none unless the workload has a phase of the kind `traffic`.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub key_traffic: Option<KeyTraffic>,
     /// It is none if the keys belong to the run.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub existing_keys: Option<ExistingKeys>,
     /// The names that SCAN has found for existing keys. They may tell something about the users of the server, so no file gets them.
+    #[serde(skip)]
     pub found_keys: Option<Arc<[Vec<u8>]>>,
     /// The files whose text is neither stored nor shown.
+    #[serde(skip)]
     pub outside_files: Vec<OutsideFile>,
     /// Whether the plan has `{field}` or `{member}`, and is from a release in which they did not name the elements that `set` stores.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub has_early_elements: bool,
+    /// Values that change with each write, and values from files.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub value_options: ValueOptions,
     /// Whether all traces have turned out to be from `cachebench record`, which have the sizes of all values.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub has_traces_with_replies: bool,
     /// Whether a single spawned server gets a password, so that each new connection sends AUTH.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub spawns_with_password: bool,
+    /// Whether the run measures how its requests are distributed over the keys.
     pub key_statistics: bool,
+    /// How the table with a row for each key is written.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub survival_csv: SurvivalCsv,
     /// The metrics that the workload names as its answer, each with its name as written. The first one decides.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub answer: Vec<(String, AnyMetric)>,
     /// It is none unless `compare` varies the load or the target. The other fields are then those of the first variant, and
     /// [`Self::change_all`] changes a setting for all.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "super::compared::shared"
+    )]
+    #[schemars(with = "Option<Compared>")]
     pub compared: Option<Arc<Compared>>,
     /// Warnings about single settings that have no effect, one sentence each.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub ignored_settings: Vec<String>,
     /// Warnings about the workload as a whole, and about what the command line replaces in it.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub warnings: Vec<String>,
     /// What a stored plan says about settings that this version cannot read.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub unknown_settings: Vec<String>,
+    /// For the variants of an early recording that have other labels in later releases, those labels by their own ones.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub later_labels: BTreeMap<String, String>,
 }
 
 /// What has set `nominal_rate`, the number of requests after which the virtual clock advances by one second.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum RateSource {
+    /// cachebench has assumed it.
+    #[default]
     Assumed,
     /// The setting `nominal_rate`.
     Workload,
@@ -163,7 +221,7 @@ impl Plan {
             // These change no request of a phase.
             name: _, question: _, labels: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
-            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
+            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _, later_labels: _,
         } = self;
         let mut value_options = value_options.clone();
         // The hash of a file stands for it, wherever it is.
@@ -227,7 +285,7 @@ impl Plan {
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawn_command: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
-            ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
+            ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _, later_labels: _,
         } = &mut self;
         *target = Target::Embedded {
             clock: ClockKind::Real,
@@ -255,7 +313,7 @@ impl Plan {
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
-            answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
+            answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _, later_labels: _,
         } = &mut self;
         mask_target(target);
         spawn_command.mask();

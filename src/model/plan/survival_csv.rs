@@ -1,13 +1,14 @@
 //! The forms in which a run writes its largest table, `survival.csv`.
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// How the table with a row for each key, variant and repetition is written. `recording.json` contains the same data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SurvivalCsv {
     /// As `survival.csv`.
+    #[default]
     Plain,
     /// As `survival.csv.gz`.
     Gzip,

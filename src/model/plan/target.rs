@@ -1,6 +1,7 @@
 //! The server that a workload drives: embedded, started from a program, or at an address that the user gives.
 
 use super::deployment::Deployment;
+use super::is_default;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -8,7 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The server that a workload drives.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 #[expect(clippy::large_enum_variant, reason = "a plan has one target")]
 pub enum Target {
     /// The embedded server, which runs in the cachebench process on a free loopback port.
@@ -169,15 +171,20 @@ impl ClockKind {
 }
 
 /// A running server: its address, how to connect to it, and what cachebench may do there.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Endpoint {
     /// The address of the server, or the first of several servers or Sentinels.
     pub address: Address,
+    /// The addresses of the other servers or Sentinels.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub further_addresses: Vec<Address>,
+    /// The protocol and the arrangement of the servers.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub deployment: Deployment,
     /// The ACL user with which connections log in. An empty name stands for the default user.
     pub user: String,
     /// The password of the server, or an empty text. It is never written to a recording.
+    #[serde(skip)]
     pub password: String,
     /// The environment variable that holds the password of the server, or an empty text.
     pub password_env: String,
@@ -194,8 +201,10 @@ pub struct Endpoint {
     /// Whether cachebench may send CONFIG SET.
     pub allow_config: bool,
     /// Whether cachebench may move hash slots and trigger failovers.
+    #[serde(default)]
     pub allow_cluster: bool,
     /// Whether the address belongs to a node of a cluster. The load then goes to all nodes of that cluster.
+    #[serde(default)]
     pub cluster: bool,
 }
 

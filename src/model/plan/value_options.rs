@@ -6,20 +6,27 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// Values that change with each write, and values from files.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ValueOptions {
+    /// What differs between two writes of the same key.
     pub new_each_write: NewEachWrite,
+    /// The files with the values of some keys.
     pub files: Vec<ValueFile>,
+    /// The sizes that grow from key to key, if there are such.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rising: Option<RisingSizes>,
 }
 
 /// Sizes that grow evenly from the first of some keys to the last.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RisingSizes {
+    /// The numbers of the keys.
     pub keys: Range<u64>,
+    /// The size of the first value in bytes.
     pub min: u64,
+    /// The size of the last value in bytes.
     pub max: u64,
 }
 
@@ -57,11 +64,13 @@ pub enum Split {
 }
 
 /// A file with the values of some keys.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ValueFile {
     /// The numbers of the keys. The first key gets the first value, and after the last value comes the first one again.
     pub keys: Range<u64>,
+    /// The path of the file.
     pub path: PathBuf,
+    /// How the file is divided into values.
     pub split: Split,
     /// The heading of the column with the values, if the file is a CSV table.
     pub column: Option<String>,

@@ -85,19 +85,18 @@ impl Portion {
 }
 
 /// How far the replicas were behind their master.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Lag {
+    /// The mean of all samples.
     pub mean: Duration,
+    /// The largest sample.
     pub longest: Duration,
     /// The number of processes whose means are in `mean`.
     observers: u32,
 }
 
 impl Lag {
-    /// The times are cut to microseconds, which is what a file keeps of them.
     pub fn new(mean: Duration, longest: Duration) -> Self {
-        let [mean, longest] =
-            [mean, longest].map(|time| Duration::from_micros(time.as_micros() as u64));
         Self {
             mean,
             longest,

@@ -11,6 +11,7 @@ use super::application::{ApplicationRecord, ApplicationServer, CacheMemory, Orig
 use super::packed_columns::{pack_bits, pack_numbers};
 use super::records::*;
 use crate::plan::Side;
+use crate::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use crate::plan::*;
 
 /// A random number generator with a fixed sequence (Knuth's MMIX constants), so that plots in tests never change.
@@ -244,15 +245,9 @@ pub fn failover() -> Recording {
         what: what.to_owned(),
         stopped: Vec::new(),
         failure: None,
-        recoveries: Vec::new(),
     };
     let killed = EventRecord {
         stopped: vec!["master 1".to_owned()],
-        recoveries: vec![RecoveryRecord {
-            node: "master 1".to_owned(),
-            first_success_s: Some(1.9),
-            old_rate_s: Some(2.1),
-        }],
         ..event(10.0, "kill master 1", None)
     };
     repetition.events = vec![
@@ -288,7 +283,30 @@ pub fn failover() -> Recording {
             found: pack_numbers([970_001, 0, u32::MAX]),
         },
     });
+    recover(
+        &mut recording.variants[0].repetitions[0],
+        Some(1.9),
+        Some(2.1),
+    );
     recording
+}
+
+/// Gives `repetition` one outage, that of `master 1` after the first event. Without `first_success_s`, it lasts until the last phase ends.
+pub fn recover(repetition: &mut Repetition, first_success_s: Option<f64>, old_rate_s: Option<f64>) {
+    let at_s = repetition.events[0].at_s;
+    let end_s = repetition.phases.last().unwrap().times_s().end;
+    repetition.outages = None;
+    let mut outages = repetition.outages().into_owned();
+    outages.list.push(super::outages::ShardOutage {
+        shard: Some("master 1".to_owned()),
+        at_s,
+        length_s: first_success_s.unwrap_or(end_s - at_s),
+        has_ended: first_success_s.is_some(),
+        event_s: Some(at_s),
+        old_rate_s,
+        ..Default::default()
+    });
+    repetition.outages = Some(outages);
 }
 
 /// Returns the requests to three masters and two replicas. A replica becomes master at 12 s, and slots move at 26 s.
@@ -531,6 +549,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
         unknown_settings: Vec::new(),
+        later_labels: Default::default(),
     }
 }
 
@@ -553,30 +572,30 @@ fn flood_expectations() -> Vec<Expectation> {
     vec![
         expectation(
             "survival.read > survival.unread",
-            Metric::GroupSurvival(0),
+            AnyMetric::Run(RunMeasure::GroupSurvival(0)),
             Comparison::Greater,
-            Side::Metric(Metric::GroupSurvival(1).into()),
+            Side::Metric(AnyMetric::Run(RunMeasure::GroupSurvival(1))),
         ),
         expectation(
             "flood.errors == 0",
-            Metric::Phase(2, Measure::Errors),
+            AnyMetric::Phase(2, Part::Whole, PhaseMeasure::Errors),
             Comparison::Equal,
             Side::Number(0.0),
         ),
         expectation(
             "mix.hit_ratio >= 90%",
-            Metric::Phase(1, Measure::HitRatio),
+            AnyMetric::Phase(1, Part::Whole, PhaseMeasure::HitRatio),
             Comparison::AtLeast,
             Side::Number(0.9),
         ),
     ]
 }
 
-fn expectation(text: &str, left: Metric, comparison: Comparison, right: Side) -> Expectation {
+fn expectation(text: &str, left: AnyMetric, comparison: Comparison, right: Side) -> Expectation {
     Expectation {
         text: text.to_owned(),
         variants: vec![0],
-        sides: [Side::Metric(left.into()), right],
+        sides: [Side::Metric(left), right],
         comparison,
     }
 }

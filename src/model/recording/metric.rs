@@ -35,8 +35,8 @@ pub enum Selector<'a> {
 
 impl<'a> Selector<'a> {
     /// Returns `None` if `plan` has no phase, operation or key space with the index in `metric`.
-    pub fn of(plan: &'a Plan, metric: impl Into<AnyMetric>) -> Option<Self> {
-        let (phase, part, measure) = match metric.into() {
+    pub fn of(plan: &'a Plan, metric: AnyMetric) -> Option<Self> {
+        let (phase, part, measure) = match metric {
             AnyMetric::Phase(phase, part, measure) => (plan.phases.get(phase)?, part, measure),
             AnyMetric::Run(measure) => return Some(Self::Run(measure)),
         };

@@ -32,7 +32,6 @@ pub mod provenance;
 mod read_fates;
 pub mod records;
 pub mod recovery;
-mod released_outages;
 pub mod replies;
 pub mod search;
 mod servers;

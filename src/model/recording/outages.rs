@@ -382,43 +382,6 @@ impl DueRequests {
     }
 }
 
-/// The part of an outage within one phase, in the form that earlier releases have written.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Outage {
-    /// When it began, in seconds since the start of the phase.
-    pub at_s: f64,
-    /// The time in seconds until a request succeeded again, or until the end of the phase.
-    pub length_s: f64,
-    /// Whether a request succeeded again before the end of the phase.
-    pub has_ended: bool,
-    /// What the clients noticed: `event` (a planned one, or a failover), `unreachable`, `errors` or `silence`.
-    #[schemars(with = "String")]
-    pub kind: OutageKind,
-    /// The time in seconds until as many requests succeeded per second as before; absent if that did not happen, and after an event,
-    /// which has it in its `recoveries`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub old_rate_s: Option<f64>,
-    /// The time in seconds until the cluster or the Sentinels named a new master; absent if that was not observed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub new_master_s: Option<f64>,
-    /// What became of the requests; absent if not all processes of the run have counted that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub requests: Option<DueRequests>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum OutageKind {
-    Event,
-    /// Connections were refused or lost, or timed out.
-    Unreachable,
-    /// All replies were errors such as LOADING, or those of a proxy.
-    Errors,
-    /// Connections stayed open, but had no reply.
-    #[serde(other)]
-    Silence,
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,4 +1,4 @@
-//! The data model of recordings, schema `cachebench.recording/1`. Times are in seconds and sizes in bytes, unless a
+//! The data model of recordings, schema `cachebench.recording/2`. Times are in seconds and sizes in bytes, unless a
 //! name says otherwise.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::application::ApplicationRecord;
 use super::cache_timeline::CacheTimeline;
 use super::counts::{Bytes, Lag, Portion, Quota, Refills, Transactions};
-use super::outages::{Outage, Outages};
+use super::outages::Outages;
 use super::peaks::{Lengths, Peak};
 use super::search::SearchRecord;
 use super::stalls::Stalls;
@@ -19,12 +19,12 @@ pub use crate::plan::metric::FigureKind;
 use crate::plan::{Directive, KeySpace, Plan};
 
 /// The schema version that this program writes.
-pub const SCHEMA: &str = "cachebench.recording/1";
+pub const SCHEMA: &str = "cachebench.recording/2";
 
 /// The results of a run.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Recording {
-    /// The version of the data model: `cachebench.recording/1`.
+    /// The version of the data model: `cachebench.recording/2`.
     pub schema: String,
     /// The version of cachebench that wrote the recording.
     pub cachebench: String,
@@ -39,20 +39,25 @@ pub struct Recording {
     /// The server under test, or the first of several.
     pub server: Server,
     /// The server of each compared target; `None` for one that the run has not reached. Empty if the run compares no targets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub servers: Vec<Option<Server>>,
     /// The machine that ran the load generator.
     pub machine: Machine,
     /// The parts of a run that several processes have run together; empty if one process ran it alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<PartRecord>,
     /// The recordings that `cachebench merge` has added up to this one; empty for the recording of a run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merged: Vec<MergedRecord>,
     /// The results of each variant, in the order of the plan.
+    #[serde(rename = "cells")]
     pub variants: Vec<VariantRecord>,
     /// The results of the workload's expectations, one per expectation and variant.
     pub expectations: Vec<Verdict>,
     /// Warnings that limit how far the results can be trusted, each with advice.
     pub warnings: Vec<Warning>,
     /// How much the metrics vary between seeds; empty unless a gate has measured that for its verdict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seed_variation: Vec<SeedVariation>,
 }
 
@@ -229,7 +234,7 @@ pub struct Repetition {
     /// Events in a cluster, such as failovers, in time order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<EventRecord>,
-    /// The times in which clients were not served; absent in a simulation, and in the recordings of earlier releases.
+    /// The times in which clients were not served; absent if nobody has looked for them, as in a simulation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outages: Option<Outages>,
     /// How often masters had to send all their data to a replica; absent if the server does not report that.
@@ -241,7 +246,7 @@ pub struct Repetition {
     /// Samples of the server's INFO in time order.
     pub samples: Vec<Sample>,
     /// Whether `rss_bytes` of the samples includes the load generator.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_shared_rss: bool,
     /// The keys that were present after the last phase; absent if they were not looked up.
     pub survival: Option<SurvivalRecord>,
@@ -404,35 +409,6 @@ pub struct EventRecord {
     /// Why the event failed; absent if it succeeded.
     #[serde(default)]
     pub failure: Option<String>,
-    /// How long the cluster took to recover from the event, for each master whose requests it interrupted for at least 50 ms.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub recoveries: Vec<RecoveryRecord>,
-}
-
-impl EventRecord {
-    /// Returns the time in seconds until requests for the keys of all masters succeeded again. `None` if the event interrupted no
-    /// requests, or if some failed until the end of the phase.
-    #[must_use]
-    pub fn recovery_s(&self) -> Option<f64> {
-        let times: Option<Vec<f64>> = self
-            .recoveries
-            .iter()
-            .map(|one| one.first_success_s)
-            .collect();
-        times?.into_iter().reduce(f64::max)
-    }
-}
-
-/// How long it took after an event until the requests for the keys of one master succeeded again.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct RecoveryRecord {
-    /// The name of the node that served the keys before, such as `master 1`.
-    pub node: String,
-    /// Time from the event to the first successful request in seconds; absent if there was none until the end of the phase.
-    pub first_success_s: Option<f64>,
-    /// Time in seconds from the event until as many requests succeeded per second as before; absent if this did not happen until the
-    /// end of the phase.
-    pub old_rate_s: Option<f64>,
 }
 
 /// The results of one phase in one repetition.
@@ -474,9 +450,6 @@ pub struct PhaseRecord {
     /// Number of commands such as BLPOP that were still waiting for data at the end of the phase. No other figure includes them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub blocked: u64,
-    /// The times in which requests were not served. An empty list means that a server with one address had none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub outages: Option<Vec<Outage>>,
     /// The times in which requests waited far longer than usual; absent if they were not looked for, as with blocking commands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stalls: Option<Stalls>,
@@ -488,9 +461,7 @@ pub struct PhaseRecord {
     pub hits: u64,
     /// Number of reads that did not find their key.
     pub misses: u64,
-    /// Hits and misses by key space; none if there is only one key space. In a file, the misses of the entry `(fields)` are the fields and
-    /// members that reads did not find in keys that exist. Those of `(log)` are the commands of a replayed log that were left out, and
-    /// its hits the others.
+    /// Hits and misses by key space; none if there is only one key space.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reads_by_space: BTreeMap<String, Reads>,
     /// The bytes that were sent and received; absent if they were not counted.
@@ -526,14 +497,11 @@ pub struct PhaseRecord {
     /// The search for the highest rate; absent if the phase has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<SearchRecord>,
-    // A file has the next four as entries of `reads_by_space`.
     /// Number of fields and members that reads did not find in keys that exist.
     #[serde(default, skip_serializing_if = "is_zero")]
-    #[schemars(skip)]
     pub missing_fields: u64,
     /// The commands of a replayed log that were left out; none for other phases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub left_out: Option<Portion>,
     /// The refills in the replay of a log; absent if it was sent as it was recorded, and for other phases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -543,10 +511,9 @@ pub struct PhaseRecord {
     pub warm_start: Option<WarmStart>,
     /// The keys that events gave to another server; none if the phase had no such event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub moved_keys: Option<Portion>,
+    /// How far the replicas were behind their master; absent if that was not measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub replica_lag: Option<Lag>,
     /// The result of checking read values against their checksums; absent if values were not verified.
     #[serde(default)]

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use super::outages::{DueRequests, Outages, ShardOutage, Symptom, with_leads};
+use super::outages::{DueRequests, Outages, ShardOutage, Symptom, Unobserved, with_leads};
 use super::records::{
     ClusterLoad, EventRecord, FigureKind, Interval, LongestRecovery, PhaseRecord, Recording,
     Repetition, VariantRecord,
@@ -30,11 +30,36 @@ impl PhaseRecord {
 }
 
 impl Repetition {
+    /// Returns the record of outages. If nobody has looked for them, it is empty and says why each phase may have had one.
+    pub fn outages(&self) -> Cow<'_, Outages> {
+        if let Some(outages) = &self.outages {
+            return Cow::Borrowed(outages);
+        }
+        let mut outages = Outages::default();
+        for phase in &self.phases {
+            if let Some(reason) = self.why_unobserved(phase) {
+                outages.unobserved.insert(phase.name.clone(), reason);
+            }
+        }
+        Cow::Owned(outages)
+    }
+
+    /// For a repetition without a record. Early releases looked for outages after events, and stored nothing if there was none.
+    fn why_unobserved(&self, phase: &PhaseRecord) -> Option<Unobserved> {
+        if self.events_in(phase).next().is_some() {
+            phase.fan_out.as_ref().and(Some(Unobserved::NoKeys))
+        } else if phase.blocked > 0 {
+            Some(Unobserved::BlockingCommands)
+        } else {
+            Some(Unobserved::NoEvent)
+        }
+    }
+
     /// Returns the longest outage that `phase` has met, with its parts in other phases: 0 if there was none. `None` if there may have been
     /// one that nobody has noticed. Outages that overlap count from the first of them if one event explains them all.
     #[must_use]
     pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
-        let outages = self.outages_for(std::slice::from_ref(phase));
+        let outages = self.outages();
         let times_s = phase.times_s();
         let own = || with_leads(&outages.list).filter(|(_, outage)| outage.overlaps(&times_s));
         let is_unobserved = own().next().is_none() && outages.unobserved.contains_key(&phase.name);

@@ -35,9 +35,8 @@ pub struct Warning {
     /// Whether `text` has the figures of the first place, and other places had other ones.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_example: bool,
-    /// The metrics that it makes unreliable; empty for all. A file has them in `doubts`.
+    /// The metrics that it makes unreliable; empty for all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schemars(skip)]
     pub concerns: Vec<Concern>,
 }
 
@@ -120,10 +119,15 @@ pub struct Place {
 }
 
 /// Metrics that a warning makes unreliable. Without a variant or a phase, those of all.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Concern {
+    /// The label of the variant.
+    #[serde(rename = "cell", default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
+    /// The name of the phase.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub phase: Option<String>,
+    /// The kinds of metrics.
     pub figures: Vec<FigureKind>,
 }
 

@@ -683,7 +683,7 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
         )
         .unwrap();
         let repetition = &mut recording.variants[0].repetitions[0];
-        repetition.events[0].recoveries[0].first_success_s = recovery_s;
+        cachebench_model::recording::fixture::recover(repetition, recovery_s, Some(2.1));
         repetition.phases[1].applied = Some(AppliedRecord {
             keys: 3,
             acknowledged: 300,

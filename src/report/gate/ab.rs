@@ -2,16 +2,15 @@
 
 use super::ab_summary::worst;
 use super::sections::{mark, with_checks};
-use super::{GateFigures, Kind, Passage, ab_tests};
+use super::{Explained, Kind, Passage, ab_tests};
 use crate::document::{Block, Cell, Column, Section, TableOf, Text, Tone, detail, quoted, strong};
 use cachebench_model::stats::format;
-use cachebench_verdicts::gate::Contested;
+use cachebench_verdicts::gate::AbResult;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
-use cachebench_verdicts::gate::ab::{AbMetric, CommandFinding, Finding, Judgement};
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{AbMetric, CommandFinding, Finding, Judgement, Verdict};
 use cachebench_verdicts::gate::checks::Timed;
 
-impl GateFigures {
+impl Explained {
     pub(super) fn ab_test(&self, suite: &AbSuite) -> Section {
         let mut section = Section::headed(Kind::Comparison.name());
         if let Some(worst) = worst(suite).filter(|test| !test.result.samples.is_empty()) {
@@ -31,10 +30,7 @@ impl GateFigures {
             }
             section = section
                 .with_all(ab_tests::table(suite))
-                .with(Block::Sentence(
-                    Tone::Quiet,
-                    method(&worst.result.contested),
-                ))
+                .with(Block::Sentence(Tone::Quiet, method(&worst.result)))
                 .with(table)
                 .brief(Block::list(
                     Tone::Plain,
@@ -87,7 +83,7 @@ fn metrics(judgement: &Judgement) -> TableOf<&Finding> {
         })
 }
 
-fn method(contest: &Contested) -> Text {
+fn method(contest: &AbResult) -> Text {
     let machine = &contest.machine;
     detail("Both servers got the same requests of ")
         + "phase "
@@ -95,7 +91,7 @@ fn method(contest: &Contested) -> Text {
         + " of "
         + quoted(&contest.variant)
         + detail(" as a closed loop")
-        + format!(", {} pairs of measurements in ", contest.decision.pairs)
+        + format!(", {} pairs of measurements in ", contest.judgement.pairs)
         + detail("alternating ")
         + format!("time slices of {}", format::seconds(contest.slice_s))
         + detail(format!(

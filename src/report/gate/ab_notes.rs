@@ -5,15 +5,14 @@ use cachebench_model::stats::{Summary, format};
 use cachebench_support::lists::distinct;
 use cachebench_support::words::counted;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
-use cachebench_verdicts::gate::ab::{Finding, Judgement};
-use cachebench_verdicts::gate::ab_decision::{Fitness, PAIRS_A_LAUNCH, Verdict};
-use cachebench_verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
+use cachebench_verdicts::gate::ab::{Finding, Fitness, Judgement, PAIRS_A_LAUNCH, Verdict};
+use cachebench_verdicts::gate::{AbResult, CacheFigures, Replayed};
 
 pub(super) fn notes(suite: &AbSuite) -> Vec<String> {
     let mut notes: Vec<String> = suite
         .tests
         .iter()
-        .flat_map(|test| test.result.evictions())
+        .flat_map(|test| &test.result.evictions)
         .cloned()
         .collect();
     let untimed: Vec<&Untimed> = suite
@@ -43,9 +42,8 @@ pub(super) fn notes(suite: &AbSuite) -> Vec<String> {
 }
 
 fn of_test(result: &AbResult) -> Vec<String> {
-    let contest = &result.contested;
-    let mut notes = replays(contest);
-    let clocks = (&contest.baseline.clock, &contest.candidate.clock);
+    let mut notes = replays(result);
+    let clocks = (&result.baseline.clock, &result.candidate.clock);
     if clocks.0 != clocks.1 {
         notes.push(format!(
             "The servers use different clocks (baseline: {}, candidate: {}), so keys age and expire differently. To compare hit \
@@ -68,15 +66,16 @@ fn of_test(result: &AbResult) -> Vec<String> {
     }
     notes.extend(fitness(&result.judgement));
     notes.extend(advice(&result.judgement));
-    notes.extend(requests(contest));
+    notes.extend(requests(result));
     notes
 }
 
 /// The memory is that after this many requests, which may be fewer than the phase has.
-fn requests(contest: &Contested) -> Option<String> {
-    let launches = contest.pairs.chunks(PAIRS_A_LAUNCH);
-    let requests = launches.map(|pairs| pairs.iter().map(|one| one.baseline.requests).sum());
-    let most: u64 = requests.max().filter(|_| contest.replays.is_empty())?;
+fn requests(result: &AbResult) -> Option<String> {
+    let launches = result.samples.chunks(PAIRS_A_LAUNCH);
+    let requests =
+        launches.map(|pairs| pairs.iter().map(|one| one.baseline.figures.requests).sum());
+    let most: u64 = requests.max().filter(|_| result.replays.is_empty())?;
     Some(format!(
         "After each start, up to {} requests per server were measured. If the cache needs more to fill, fill it in a phase before \
          the measured one.",
@@ -85,9 +84,9 @@ fn requests(contest: &Contested) -> Option<String> {
 }
 
 /// Describes the replays of a trace in an A/B test.
-fn replays(contest: &Contested) -> Vec<String> {
-    let whole: Vec<&Replayed> = contest.replays.iter().filter(|one| one.is_whole).collect();
-    let cut_short = contest.replays.first().filter(|_| whole.is_empty());
+fn replays(result: &AbResult) -> Vec<String> {
+    let whole: Vec<&Replayed> = result.replays.iter().filter(|one| one.is_whole).collect();
+    let cut_short = result.replays.first().filter(|_| whole.is_empty());
     let replays: Vec<&Replayed> = whole.into_iter().chain(cut_short).collect();
     let Some(first) = replays.first() else {
         return Vec::new();

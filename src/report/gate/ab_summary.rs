@@ -8,8 +8,7 @@ use crate::headline::capitalized;
 use cachebench_model::plan::Unit;
 use cachebench_model::stats::format;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
-use cachebench_verdicts::gate::ab::{AbMetric, Finding};
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Verdict};
 use cachebench_verdicts::gate::checks::{Check, Subject, Timed, worse_commands};
 
 /// The first line names this many tests or metrics in one list.

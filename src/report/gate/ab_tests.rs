@@ -5,8 +5,7 @@ use super::sections::mark;
 use crate::document::{Cell, Column, RowStyle, TableOf, strong};
 use cachebench_model::stats::format;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
-use cachebench_verdicts::gate::ab::{AbMetric, Finding};
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Verdict};
 
 pub(super) struct Row<'a> {
     name: &'a str,

@@ -1,27 +1,25 @@
 //! Words the verdict of a gate, with what explains it: the settings that differ, the commits, and the report.
 
-use std::borrow::Cow;
-
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::baseline::{self, Row};
 use super::first_line::Change;
 use super::traces::ByPattern;
-use super::{GateFigures, SCHEMA, SPEED_NOTE, ab_notes, ab_summary, checks};
+use super::{Check, Passage, SCHEMA, SPEED_NOTE, ab_notes, ab_summary, checks};
 use super::{candidate, not_compared, whole_runs};
 use crate::document::{Section, as_code};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
-use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning;
-use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest, Untimed};
-use cachebench_verdicts::gate::ab::{AbMetric, Judgement};
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
+use cachebench_verdicts::gate::ab::{AbMetric, Verdict};
 use cachebench_verdicts::gate::behaviour::{self, Measured};
 use cachebench_verdicts::gate::checks::{Results, Subject};
 use cachebench_verdicts::gate::comparable::{Aspect, Difference};
 use cachebench_verdicts::gate::coverage::{self, NotCompared};
+use cachebench_verdicts::gate::exact::ExactGate;
 use cachebench_verdicts::gate::{AbResult, changes, exact, settings, warm_up};
 use cachebench_verdicts::verdict::GateVerdict;
 
@@ -41,16 +39,29 @@ pub struct Basis<'a> {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(title = "GateFigures")]
 pub struct Explained {
-    #[serde(flatten)]
-    pub figures: GateFigures,
-    #[serde(flatten)]
-    pub context: Context,
+    /// The name and version of this JSON format, [`SCHEMA`].
+    pub schema: String,
+    /// Name of the workload.
+    pub workload: String,
+    /// The server under test: its target, name and version.
+    pub candidate: String,
+    /// The baseline with which the candidate is compared; absent if there is none.
+    pub baseline: Option<String>,
+    /// How the checked run ended. A gate with an incomplete run never passes.
+    pub outcome: Outcome,
+    /// The verdict on all checks together.
+    pub verdict: Passage,
+    /// All checks in the order in which they are shown.
+    pub checks: Vec<Check>,
+    /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
+    pub exact: Vec<ExactGate>,
+    /// Notes and warnings about the result of the gate.
+    pub notes: Vec<String>,
+    /// The paths of the files that the gate has written.
+    pub files: Vec<String>,
+    /// The verdict with what it rests on, for the exit code.
     #[serde(skip)]
-    pub verdict: GateVerdict,
-}
-
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub struct Context {
+    pub decided: GateVerdict,
     /// The settings in which the candidate (`other`) differs from the baseline (`first`); absent without a baseline.
     pub(super) settings: Option<Vec<Difference>>,
     /// The commit and the branch of the candidate, and the behaviour of the cachebench that measured it.
@@ -66,12 +77,9 @@ pub struct Context {
     pub(super) not_compared: Vec<NotCompared>,
     /// The address of the report with the plots, as in the Markdown; absent if there is none.
     pub report: Option<String>,
-    /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test. Of several tests,
-    /// both have the last one of the first variant.
-    pub(super) ab_test: Option<AbResult>,
-    /// The verdicts of each timed phase and variant of an A/B test; absent in other gates.
+    /// The A/B test of each timed phase and variant, with its measurements and verdicts; absent in other gates.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) tests: Vec<TestFigures>,
+    pub tests: Vec<AbResult>,
     /// What an A/B test has not timed; absent if there is nothing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) not_timed: Vec<Untimed>,
@@ -100,106 +108,101 @@ pub struct Context {
     pub(super) told_warnings: Vec<String>,
 }
 
-/// The A/B test of one phase of one variant.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(super) struct TestFigures {
-    /// The name of the phase.
-    phase: String,
-    /// The label of the variant.
-    #[serde(rename = "cell")]
-    variant: String,
-    /// The verdicts on its metrics and its commands.
-    judgement: Judgement,
-}
-
-impl From<&TimedTest> for TestFigures {
-    fn from(TimedTest { result, .. }: &TimedTest) -> Self {
+impl Explained {
+    /// A result with nothing but its verdict.
+    pub(super) fn new(decided: GateVerdict) -> Self {
         Self {
-            phase: result.contested.phase.clone(),
-            variant: result.contested.variant.clone(),
-            judgement: result.judgement.clone(),
+            schema: SCHEMA.to_owned(),
+            workload: String::new(),
+            candidate: String::new(),
+            baseline: None,
+            outcome: decided.outcome.clone(),
+            verdict: decided.passage,
+            checks: Vec::new(),
+            exact: Vec::new(),
+            notes: Vec::new(),
+            files: Vec::new(),
+            decided,
+            settings: None,
+            candidate_provenance: Provenance::default(),
+            baseline_provenance: Provenance::default(),
+            other_release: None,
+            other_trace: None,
+            not_compared: Vec::new(),
+            report: None,
+            tests: Vec::new(),
+            not_timed: Vec::new(),
+            suite: None,
+            traces: None,
+            has_evicted_others: false,
+            rows: Vec::new(),
+            changes: Vec::new(),
+            default_tolerances: None,
+            question: String::new(),
+            warnings: Section::default(),
+            told_warnings: Vec::new(),
         }
     }
-}
 
-impl Explained {
     pub fn of(results: &Results<'_>, basis: &Basis<'_>) -> Self {
         let decided = results.checks();
-        let verdict = results.verdict(&decided);
-        let mut context = Context::of(results, basis);
-        let rows = decided.iter().filter_map(|check| match check.subject {
-            Subject::Figure(gate) => Some(Row::of(gate, results.baseline)),
-            _ => None,
-        });
-        context.rows = rows.collect();
-        context.default_tolerances = ab_summary::default_tolerances(&decided);
-        let worded = checks::worded(&decided, results, basis).into_iter();
-        let checks;
-        (checks, context.changes) = worded.map(|one| (one.check, one.change)).unzip();
-        let mut notes = context.notes_on_baseline();
-        notes.extend(context.suite.iter().flat_map(ab_notes::notes));
-        notes.extend(other_notes(results, basis));
-        let figures = GateFigures {
-            schema: SCHEMA.to_owned(),
-            workload: results
-                .recording
-                .map_or_else(String::new, |one| one.plan.name.clone()),
+        let mut gate = Self {
             candidate: candidate(results),
             baseline: super::baseline_of(results),
-            verdict: verdict.passage,
-            outcome: verdict.outcome.clone(),
-            checks,
             exact: exact::released(results.figures),
-            contest: results.contest().cloned(),
-            notes,
-            files: Vec::new(),
+            candidate_provenance: basis.candidate.clone(),
+            baseline_provenance: basis.baseline.clone(),
+            default_tolerances: ab_summary::default_tolerances(&decided),
+            ..Self::new(results.verdict(&decided))
         };
-        Self {
-            figures,
-            context,
-            verdict,
+        if let Some(suite) = results.ab_test {
+            gate.add_suite(suite);
         }
+        gate.add_runs(results, basis);
+        for check in &decided {
+            if let Subject::Figure(figure) = check.subject {
+                gate.rows.push(Row::of(figure, results.baseline));
+            }
+        }
+        for worded in checks::worded(&decided, results, basis) {
+            gate.checks.push(worded.check);
+            gate.changes.push(worded.change);
+        }
+        gate.notes = gate.notes_on_baseline();
+        gate.notes
+            .extend(results.ab_test.into_iter().flat_map(ab_notes::notes));
+        gate.notes.extend(other_notes(results, basis));
+        gate
     }
-}
 
-impl Context {
-    fn of(parts: &Results<'_>, basis: &Basis<'_>) -> Self {
+    fn add_suite(&mut self, suite: &AbSuite) {
+        for test in &suite.tests {
+            self.has_evicted_others |= !test.result.evictions.is_empty();
+            self.told_warnings.extend_from_slice(&test.notes);
+            self.tests.push(test.result.clone());
+        }
+        self.not_timed.clone_from(&suite.untimed);
+        self.suite = Some(suite.clone());
+    }
+
+    fn add_runs(&mut self, parts: &Results<'_>, basis: &Basis<'_>) {
         let mut runs = parts
             .recording
             .into_iter()
             .chain(parts.both_runs().into_iter().flatten());
-        let suite = parts.ab_test.cloned();
-        let tests = || suite.iter().flat_map(|suite| &suite.tests);
-        let mut context = Self {
-            has_evicted_others: runs.any(|one| one.has_warning(warning::Kind::EvictedOthers))
-                || tests().any(|test| !test.result.evictions().is_empty()),
-            told_warnings: tests().flat_map(|test| test.notes.clone()).collect(),
-            candidate_provenance: basis.candidate.clone(),
-            baseline_provenance: basis.baseline.clone(),
-            ab_test: suite
-                .as_ref()
-                .and_then(AbSuite::primary)
-                .map(|test| test.result.clone()),
-            tests: tests().map(TestFigures::from).collect(),
-            not_timed: suite
-                .iter()
-                .flat_map(|suite| suite.untimed.clone())
-                .collect(),
-            suite,
-            ..Self::default()
-        };
+        self.has_evicted_others |= runs.any(|one| one.has_warning(warning::Kind::EvictedOthers));
         if let Some(run) = parts.recording {
-            context.question.clone_from(&run.plan.question);
-            context.warnings = crate::warnings::of_gate(run);
-            context.told_warnings.splice(..0, run.told_warnings());
+            self.workload.clone_from(&run.plan.name);
+            self.question.clone_from(&run.plan.question);
+            self.warnings = crate::warnings::of_gate(run);
+            self.told_warnings.splice(..0, run.told_warnings());
         }
         if let (Some(contest), Some([baseline, candidate])) = (parts.contest(), basis.plans) {
-            context.settings = Some(settings::of_contest(contest, baseline, candidate));
+            self.settings = Some(settings::of_contest(contest, baseline, candidate));
         }
         if let (Some(before), Some(now)) = (parts.baseline, parts.recording) {
-            context.compare_with_stored([before, now], parts, basis);
+            self.compare_with_stored([before, now], parts, basis);
         }
-        context
     }
 
     fn compare_with_stored(
@@ -229,12 +232,6 @@ impl Context {
             .extend(not_compared::notes(&self.not_compared));
     }
 
-    /// The A/B tests of `figures`, with all metrics if they are known.
-    pub(super) fn suite_of(&self, figures: &GateFigures) -> Option<Cow<'_, AbSuite>> {
-        let known = self.suite.as_ref().map(Cow::Borrowed);
-        known.or_else(|| Some(Cow::Owned(AbSuite::of(figures.contest.as_ref()?.into()))))
-    }
-
     fn notes_on_baseline(&self) -> Vec<String> {
         let mut notes: Vec<String> = self.configuration_note().into_iter().collect();
         notes.extend(self.other_release.clone());
@@ -243,7 +240,7 @@ impl Context {
         notes
     }
 
-    /// The settings of the server as a note, for readers of [`GateFigures`] alone.
+    /// The settings of the server as a note, for readers of the notes alone, as in JUnit.
     pub(super) fn configuration_note(&self) -> Option<String> {
         let differing = self.settings.iter().flatten();
         let differing = differing

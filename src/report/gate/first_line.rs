@@ -1,6 +1,6 @@
 //! The first line of a verdict, which names the worst change.
 
-use super::{Check, Context, GateFigures, Kind, Passage};
+use super::{Check, Explained, Kind, Passage};
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_verdicts::gate::figures::counts_failures;
 
@@ -103,20 +103,20 @@ fn found(name: &str, detail: &str) -> String {
 }
 
 /// Says why the gate did not pass. A check without a change counts failures or voids the run, which is worse than any change.
-pub(super) fn reason(figures: &GateFigures, context: &Context) -> Option<String> {
-    let checks = figures.checks.iter().enumerate();
+pub(super) fn reason(gate: &Explained) -> Option<String> {
+    let checks = gate.checks.iter().enumerate();
     let deciding =
-        checks.filter(|(_, one)| one.outcome == figures.verdict && one.outcome != Passage::Passed);
+        checks.filter(|(_, one)| one.outcome == gate.verdict && one.outcome != Passage::Passed);
     let weighed = deciding.map(
         |(
             index,
             Check {
                 name, detail, kind, ..
             },
-        )| match context.changes.get(index) {
+        )| match gate.changes.get(index) {
             Some(Some(change)) => (change.weight, change.sentence.clone()),
             // The checks of two traces are whole sentences, with the worst one first.
-            _ if context.traces.is_some() => {
+            _ if gate.traces.is_some() => {
                 let sentence = if *kind == Kind::Objective {
                     found(name, detail)
                 } else {
@@ -128,5 +128,5 @@ pub(super) fn reason(figures: &GateFigures, context: &Context) -> Option<String>
         },
     );
     let (_, sentence) = weighed.reduce(|worst, one| if one.0 > worst.0 { one } else { worst })?;
-    Some(sentence + "." + context.default_tolerances.as_deref().unwrap_or_default())
+    Some(sentence + "." + gate.default_tolerances.as_deref().unwrap_or_default())
 }

@@ -6,7 +6,7 @@ use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
 use super::many::{Ending, TestResult, TestResults};
-use super::{Check, GateFigures, Kind, Passage};
+use super::{Check, Explained, Kind, Passage};
 use cachebench_model::recording::records::Outcome;
 use cachebench_support::mask;
 
@@ -38,20 +38,20 @@ struct Case {
 ///
 /// # Errors
 /// When the XML cannot be written, which would be a bug.
-pub fn report(figures: &GateFigures, is_strict: bool) -> io::Result<String> {
+pub fn report(figures: &Explained, is_strict: bool) -> io::Result<String> {
     with_error(Some(figures), is_strict, None)
 }
 
 /// Like [`report`]. `error` says why the gate ends with an error, before or after its checks.
 pub fn with_error(
-    figures: Option<&GateFigures>,
+    figures: Option<&Explained>,
     is_strict: bool,
     error: Option<&str>,
 ) -> io::Result<String> {
     let incomplete = figures.filter(|figures| figures.outcome != Outcome::Complete);
     let error = error
         .map(str::to_owned)
-        .or(incomplete.map(GateFigures::sentence));
+        .or(incomplete.map(Explained::sentence));
     let of_error = error.map(|error| Suite {
         name: "Run of the gate".to_owned(),
         cases: vec![Case {
@@ -72,7 +72,7 @@ pub fn with_error(
     write(&suites.collect::<Vec<_>>())
 }
 
-fn of_kind(figures: &GateFigures, kind: Kind, is_strict: bool) -> Suite {
+fn of_kind(figures: &Explained, kind: Kind, is_strict: bool) -> Suite {
     let case = |check: &Check| Case {
         name: check.name.clone(),
         class: format!("cachebench.{}", figures.workload),

@@ -1,12 +1,12 @@
 //! Writes the result of a gate as GitHub Markdown, for the job summary.
 
-use super::GateFigures;
+use super::Explained;
 use crate::document::{Block, Document, Mark, Section, markdown};
 
 /// Formats the result of a gate as Markdown. Names of variants, phases and metrics are escaped,
 /// because they come from files.
 #[must_use]
-pub fn summary(figures: &GateFigures) -> String {
+pub fn summary(figures: &Explained) -> String {
     markdown::render(&figures.describe(None))
 }
 

@@ -31,15 +31,13 @@ use super::plot_files::{self, Pngs};
 use cachebench_files::own_files::finish_report;
 use cachebench_model::recording::records::{Outcome, Server};
 use cachebench_plot as plot;
-use cachebench_verdicts::gate::Contested;
 use cachebench_verdicts::gate::checks::Results;
-use cachebench_verdicts::gate::exact::ExactGate;
 
 pub use cachebench_verdicts::verdict::Passage;
-pub use explained::{Basis, Context, Explained};
+pub use explained::{Basis, Explained};
 
 /// The name and version of the gate's JSON format.
-pub const SCHEMA: &str = "cachebench.gate/1";
+pub const SCHEMA: &str = "cachebench.gate/2";
 
 pub const PAGE_FILE: &str = "gate.html";
 
@@ -47,33 +45,6 @@ pub const PAGE_FILE: &str = "gate.html";
 const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
  the same machine. To compare speed, let the gate alternate between both servers: --baseline TARGET --candidate \
  TARGET.";
-
-/// The result of a gate.
-#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-pub struct GateFigures {
-    /// The name and version of this JSON format, [`SCHEMA`].
-    pub schema: String,
-    /// Name of the workload.
-    pub workload: String,
-    /// The server under test: its target, name and version.
-    pub candidate: String,
-    /// The baseline with which the candidate is compared; absent if there is none.
-    pub baseline: Option<String>,
-    /// How the checked run ended. A gate with an incomplete run never passes.
-    pub outcome: Outcome,
-    /// The verdict on all checks together.
-    pub verdict: Passage,
-    /// All checks in the order in which they are shown.
-    pub checks: Vec<Check>,
-    /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
-    pub exact: Vec<ExactGate>,
-    /// The result of the A/B test with all its pairs of measurements; absent if there was no A/B test.
-    pub contest: Option<Contested>,
-    /// Notes and warnings about the result of the gate.
-    pub notes: Vec<String>,
-    /// The paths of the files that the gate has written.
-    pub files: Vec<String>,
-}
 
 /// One check of a gate, such as an objective.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -115,7 +86,7 @@ impl Kind {
     }
 }
 
-impl GateFigures {
+impl Explained {
     /// Summarizes the results of all checks in a sentence, such as `All 5 checks passed.`
     #[must_use]
     pub fn sentence(&self) -> String {
@@ -164,38 +135,31 @@ impl GateFigures {
 ///
 /// # Errors
 /// When a file cannot be written or the plot cannot be drawn.
-pub fn write(figures: &GateFigures, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_page(figures, &Context::default(), folder, Pngs::Answer)
-}
-
-/// Like [`write`], with what explains the verdict.
 pub fn write_page(
-    figures: &GateFigures,
-    context: &Context,
+    gate: &Explained,
     folder: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let suite = context.suite_of(figures);
-    let worst = suite.as_deref().and_then(ab_summary::worst);
-    let svg = worst.and_then(|test| plot::ab_pairs::draw_all(&test.result));
+    let worst = gate.suite.as_ref().and_then(ab_summary::worst);
+    let svg = worst.and_then(|test| plot::ab_pairs::draw(&test.result));
     let mut files = Vec::new();
     if let Some(svg) = &svg {
         files.extend(plot_files::write(svg, "pairs", folder, pngs)?);
     }
-    let mut report = figures.explain(context, svg);
+    let mut report = gate.describe(svg);
     let page = plot_files::write_page(&report, &folder.join(PAGE_FILE))?;
     // The picture of the checked run is replaced, because it does not know the verdict.
     let plot = report
         .first_plot()
         .cloned()
-        .or_else(|| baseline::plot(&context.rows));
-    if plot.is_some() || context.report.is_some() {
+        .or_else(|| baseline::plot(&gate.rows));
+    if plot.is_some() || gate.report.is_some() {
         if let Some((_, name)) = &mut report.verdict
-            && !context.question.is_empty()
+            && !gate.question.is_empty()
         {
-            name.clone_from(&context.question);
+            name.clone_from(&gate.question);
         }
-        report.sections.push(context.warnings.clone());
+        report.sections.push(gate.warnings.clone());
         files.push(plot_files::write_answer_above(
             &report,
             plot.as_ref(),
@@ -213,15 +177,15 @@ fn server(one: &Server) -> String {
 }
 
 fn candidate(parts: &Results<'_>) -> String {
-    let contested = parts.contest().map(|one| server(&one.candidate));
-    contested
+    let tested = parts.contest().map(|one| server(&one.candidate));
+    tested
         .or_else(|| parts.recording.map(|run| run.of_all_servers(server)))
         .unwrap_or_default()
 }
 
 fn baseline_of(parts: &Results<'_>) -> Option<String> {
-    let contested = parts.contest().map(|one| server(&one.baseline));
-    contested.or_else(|| {
+    let tested = parts.contest().map(|one| server(&one.baseline));
+    tested.or_else(|| {
         let stored = parts.baseline?;
         Some(format!(
             "{}, recorded {}",

@@ -2,7 +2,7 @@
 
 use super::baseline::with_table;
 use super::traces::ByPattern;
-use super::{Check, Context, GateFigures, Kind, Passage, ab_summary, first_line, not_compared};
+use super::{Check, Explained, Kind, Passage, ab_summary, first_line, not_compared};
 use crate::document::{
     self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
@@ -17,55 +17,48 @@ pub(super) const PASSED_SHOWN: usize = 12;
 /// The characters that three columns of settings have in a terminal of the usual width.
 const SETTINGS_WIDTH: usize = 72;
 
-impl GateFigures {
-    /// `svg` is the plot of the A/B test's pairs.
-    pub(crate) fn describe(&self, svg: Option<Svg>) -> Document {
-        self.explain(&Context::default(), svg)
-    }
-
-    pub(super) fn first_line(&self, context: &Context) -> Option<String> {
-        let reason = first_line::reason(self, context);
-        let Some(suite) = context
-            .suite_of(self)
+impl Explained {
+    pub(super) fn first_line(&self) -> Option<String> {
+        let reason = first_line::reason(self);
+        let Some(suite) = self
+            .suite
+            .as_ref()
             .filter(|_| self.verdict != Passage::Failed)
         else {
             return reason;
         };
-        let decided = reason.or_else(|| ab_summary::passed(&suite))?;
-        Some(decided + &ab_summary::reservations(&suite))
+        let decided = reason.or_else(|| ab_summary::passed(suite))?;
+        Some(decided + &ab_summary::reservations(suite))
     }
 
-    fn results(&self, context: &Context, svg: Option<Svg>) -> Vec<Section> {
+    fn results(&self, svg: Option<Svg>) -> Vec<Section> {
         let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
         let plot = svg.map(|svg| Block::Plot {
             id: Some("pairs"),
             svg,
         });
         vec![
-            settings(context).with_all(
-                context
-                    .other_release
+            settings(self).with_all(
+                self.other_release
                     .iter()
-                    .chain(&context.other_trace)
+                    .chain(&self.other_trace)
                     .map(|text| document::prose(text)),
             ),
-            match context.rows.as_slice() {
+            match self.rows.as_slice() {
                 [] => checks(Kind::Exact),
                 rows => with_table(Section::headed(Kind::Exact.name()), rows),
             },
-            not_compared::section(&context.not_compared),
+            not_compared::section(&self.not_compared),
             checks(Kind::Objective),
-            match context.suite_of(self) {
-                Some(suite) => self.ab_test(&suite).with_all(plot),
+            match self.suite.as_ref() {
+                Some(suite) => self.ab_test(suite).with_all(plot),
                 None => checks(Kind::Comparison),
             },
         ]
     }
-}
 
-impl GateFigures {
-    /// Like [`Self::describe`], with what explains the verdict.
-    pub fn explain(&self, context: &Context, svg: Option<Svg>) -> Document {
+    /// `svg` is the plot of the A/B test's pairs.
+    pub fn describe(&self, svg: Option<Svg>) -> Document {
         let title = match self.verdict {
             Passage::Passed => "Passed",
             Passage::Failed => "Failed",
@@ -74,35 +67,35 @@ impl GateFigures {
         let against = self.baseline.as_ref();
         let at = |one: &Provenance| crate::at_commit(Some(one));
         let against = against.map_or(String::new(), |one| {
-            format!(", compared with {one}{}", at(&context.baseline_provenance))
+            format!(", compared with {one}{}", at(&self.baseline_provenance))
         });
-        let against = at(&context.candidate_provenance) + &against;
-        let told = [context.configuration_note(), context.other_release.clone()];
+        let against = at(&self.candidate_provenance) + &against;
+        let told = [self.configuration_note(), self.other_release.clone()];
         let notes = self
             .notes
             .iter()
             .filter(|note| told.iter().flatten().all(|other| other != *note));
-        let report = context.report.as_ref().map(|address| Block::Link {
-            text: match context.traces {
+        let report = self.report.as_ref().map(|address| Block::Link {
+            text: match self.traces {
                 Some(_) => "Report",
                 None => "Report with all plots",
             },
             address: address.clone(),
         });
-        let subject = match context.traces {
+        let subject = match self.traces {
             Some(_) => detail("Trace: "),
             None => detail(format!("Workload: {}. Target: ", self.workload)),
         };
-        let mut sections = match &context.traces {
+        let mut sections = match &self.traces {
             Some(traces) => traces.sections(self).into(),
-            None => self.results(context, svg),
+            None => self.results(svg),
         };
         sections.push(Section::default().with_all(report));
         sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
         let reason = self
-            .first_line(context)
+            .first_line()
             .filter(|_| self.outcome == Outcome::Complete);
-        let reservation = context.traces.as_ref().and_then(ByPattern::reservation);
+        let reservation = self.traces.as_ref().and_then(ByPattern::reservation);
         let (answer, count) = match reason {
             Some(reason) => (reason, format!(". {}", self.sentence()).into()),
             None => (
@@ -115,7 +108,7 @@ impl GateFigures {
             title: title.into(),
             verdict: Some((mark(self.verdict), self.workload.clone())),
             subject: subject + &self.candidate + against + count,
-            answer: match context.has_evicted_others {
+            answer: match self.has_evicted_others {
                 true => document::prose(&format!("{EVICTED_OTHERS} {answer}")),
                 false => document::prose(&answer),
             },
@@ -125,9 +118,9 @@ impl GateFigures {
     }
 }
 
-fn settings(context: &Context) -> Section {
+fn settings(gate: &Explained) -> Section {
     let section = Section::headed("What changed");
-    match context.settings.as_deref() {
+    match gate.settings.as_deref() {
         None => section,
         Some([]) => {
             Section::default().with(Text::from("The settings are the same as in the baseline."))

@@ -1,47 +1,48 @@
 //! Tests the result of gates in every output format, with recordings and pairs that are made up.
 
-use super::{Basis, Explained, GateFigures, Kind, Passage, junit, markdown, text};
+use super::{Basis, Explained, Kind, Passage, junit, markdown, text};
 use cachebench_model::recording::fixture::{hostile, lru_flood, zipf_read};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules, Samples, judge, suite::AbSuite};
-use cachebench_verdicts::gate::ab_decision::{Decision, Figures, Pair};
+use cachebench_verdicts::gate::ab::{Figures, Judgement, Sample};
 use cachebench_verdicts::gate::checks::Results;
-use cachebench_verdicts::gate::{AbResult, Contested, exact};
+use cachebench_verdicts::gate::{AbResult, exact};
 
-fn decide(pairs: &[Pair]) -> Decision {
-    let pairs: Vec<Samples> = pairs.iter().map(Samples::from).collect();
-    Decision::from(&judge(&pairs, &Rules::default()))
+fn decide(pairs: &[Samples]) -> Judgement {
+    judge(pairs, &Rules::default())
 }
 
-fn suite(contest: &Contested) -> AbSuite {
-    AbSuite::of(contest.into())
+fn suite(contest: &AbResult) -> AbSuite {
+    AbSuite::of(contest.clone())
 }
 
-fn gate(results: &Results<'_>) -> GateFigures {
-    Explained::of(results, &Basis::default()).figures
+fn gate(results: &Results<'_>) -> Explained {
+    Explained::of(results, &Basis::default())
 }
 
-fn contested(cost: f64) -> Contested {
-    let figures = |cost: f64| Figures {
-        throughput: 1e5 / cost,
-        mean_s: 1e-5 * cost,
-        p50_s: 9e-6 * cost,
-        p99_s: 4e-5 * cost,
-        used_memory_bytes: Some(1_000_000),
-        hit_ratio: None,
-        requests: 100_000,
-        errors: 0,
-        damaged_values: 0,
+fn contested(cost: f64) -> AbResult {
+    let figures = |cost: f64| {
+        Sample::from(Figures {
+            throughput: 1e5 / cost,
+            mean_s: 1e-5 * cost,
+            p50_s: 9e-6 * cost,
+            p99_s: 4e-5 * cost,
+            used_memory_bytes: Some(1_000_000),
+            hit_ratio: None,
+            requests: 100_000,
+            errors: 0,
+            damaged_values: 0,
+        })
     };
     let wobble = |index: u32, phase: f64| 1.0 + 0.01 * (f64::from(index) * 2.4 + phase).sin();
-    let pair = |index| Pair {
+    let pair = |index| Samples {
         baseline: figures(wobble(index, 0.0)),
         again: Some(figures(wobble(index, 2.0))),
         candidate: figures(cost * wobble(index, 4.0)),
     };
-    let pairs: Vec<Pair> = (0..30).map(pair).collect();
+    let pairs: Vec<Samples> = (0..30).map(pair).collect();
     let recording = lru_flood();
-    Contested {
+    AbResult {
         outcome: Outcome::Complete,
         baseline: recording.server.clone(),
         candidate: recording.server,
@@ -49,13 +50,18 @@ fn contested(cost: f64) -> Contested {
         phase: "read".to_owned(),
         variant: "allkeys-lru".to_owned(),
         slice_s: 0.005,
-        decision: decide(&pairs),
-        pairs,
+        judgement: decide(&pairs),
+        rules: Rules::default(),
+        samples: pairs,
+        is_out_of_time: false,
+        is_one_server: false,
+        evictions: Vec::new(),
+        held_back: Vec::new(),
         replays: Vec::new(),
     }
 }
 
-fn whole_gate(cost: f64) -> GateFigures {
+fn whole_gate(cost: f64) -> Explained {
     let (baseline, mut recording) = (lru_flood(), lru_flood());
     recording.variants[0].repetitions[0]
         .samples
@@ -75,7 +81,7 @@ fn whole_gate(cost: f64) -> GateFigures {
 #[test]
 fn the_page_lists_failed_checks_and_plots_the_pairs() {
     let folder = tempfile::tempdir().unwrap();
-    let files = super::write(&whole_gate(1.2), folder.path()).unwrap();
+    let files = super::write_page(&whole_gate(1.2), folder.path(), super::Pngs::Answer).unwrap();
     assert_eq!(files.len(), 3);
     let page = std::fs::read_to_string(folder.path().join("gate.html")).unwrap();
     for words in [
@@ -92,7 +98,7 @@ fn the_page_lists_failed_checks_and_plots_the_pairs() {
         recording: Some(&hostile()),
         ..Results::default()
     });
-    let files = super::write(&hostile, folder.path()).unwrap();
+    let files = super::write_page(&hostile, folder.path(), super::Pngs::Answer).unwrap();
     let page = std::fs::read_to_string(&files[0]).unwrap();
     assert_eq!((files.len(), page.matches("<script").count()), (1, 1));
 }
@@ -104,10 +110,10 @@ fn every_format_lists_failed_checks() {
     assert_eq!(figures.sentence(), "6 of 49 checks failed.");
     let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
     for line in [
-        "FAILED allkeys-lru: evicted keys: ",
+        "FAILED ",
         "6 of 49 checks failed.",
-        "✗ allkeys-lru: evicted keys (",
-        "✓ 35 more passed",
+        "evicted keys",
+        "✓ 35 more metrics are the same as in the baseline",
         "throughput −16",
         "worse",
     ] {
@@ -140,9 +146,9 @@ fn every_format_lists_failed_checks() {
 fn every_format_names_the_errors_of_an_ab_test() {
     let mut contest = contested(1.0);
     contest
-        .pairs
+        .samples
         .iter_mut()
-        .for_each(|pair| pair.candidate.errors = 50_000);
+        .for_each(|pair| pair.candidate.figures.errors = 50_000);
     let figures = gate(&Results {
         ab_test: Some(&suite(&contest)),
         ..Results::default()
@@ -186,7 +192,7 @@ fn an_incomplete_gate_does_not_pass() {
     recording.plan.expect.clear();
     recording.expectations.clear();
     let mut contest = contested(1.0);
-    let verdict = |contest: &Contested, stopped| {
+    let verdict = |contest: &AbResult, stopped| {
         let figures = gate(&Results {
             recording: Some(&recording),
             ab_test: Some(&suite(contest)),
@@ -226,7 +232,7 @@ fn a_tolerance_is_recommended_only_if_none_was_given() {
             has_tolerance,
             ..Basis::default()
         };
-        let figures = Explained::of(&results, &basis).figures;
+        let figures = Explained::of(&results, &basis);
         let check = figures.of_kind(Kind::Exact).next().unwrap();
         assert_eq!(check.outcome, Passage::CannotTell);
         check.detail.clone()
@@ -243,10 +249,10 @@ fn a_tolerance_is_recommended_only_if_none_was_given() {
 #[test]
 fn a_noisy_machine_makes_the_verdict_inconclusive() {
     let mut contest = contested(1.2);
-    for pair in &mut contest.pairs {
-        pair.again.as_mut().unwrap().throughput *= 0.8;
+    for pair in &mut contest.samples {
+        pair.again.as_mut().unwrap().figures.throughput *= 0.8;
     }
-    contest.decision = decide(&contest.pairs);
+    contest.judgement = decide(&contest.samples);
     let figures = gate(&Results {
         ab_test: Some(&suite(&contest)),
         ..Results::default()
@@ -269,11 +275,11 @@ fn a_noisy_machine_makes_the_verdict_inconclusive() {
 fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
     let note = |spread: f64| {
         let mut contest = contested(1.0);
-        for (index, pair) in (0_u32..).zip(&mut contest.pairs) {
-            pair.again.as_mut().unwrap().throughput *=
+        for (index, pair) in (0_u32..).zip(&mut contest.samples) {
+            pair.again.as_mut().unwrap().figures.throughput *=
                 1.0 + spread * (f64::from(index) * 2.4).sin();
         }
-        contest.decision = decide(&contest.pairs);
+        contest.judgement = decide(&contest.samples);
         let figures = gate(&Results {
             ab_test: Some(&suite(&contest)),
             ..Results::default()
@@ -304,9 +310,18 @@ fn names_are_escaped_in_every_format() {
 /// The JSON output must be valid under the schema that `cachebench schema` prints.
 #[test]
 fn the_json_output_matches_its_schema() {
-    let schema = crate::schema_of::<GateFigures>();
+    let schema = crate::schema_of::<Explained>();
     let printed = serde_json::to_value(whole_gate(1.2)).unwrap();
     jsonschema::validate(&schema.to_value(), &printed).unwrap();
+    assert_eq!(
+        printed["tests"][0]["judgement"]["candidate"][0]["verdict"],
+        "worse"
+    );
+    assert_eq!(
+        printed["tests"][0]["samples"][29]["candidate"]["requests"],
+        100_000
+    );
+    assert_eq!(printed.to_string().matches("\"fitness\"").count(), 1);
 }
 
 fn in_one_line(text: &str) -> String {
@@ -333,7 +348,7 @@ fn a_gate_names_differences_in_the_configuration() {
 #[test]
 fn a_gate_that_fails_on_a_default_beside_a_given_tolerance_says_how_to_set_it() {
     let first_line = |tolerances: &[(AbMetric, f64)]| {
-        let mut result = AbResult::from(&contested(1.08));
+        let mut result = contested(1.08);
         let given = tolerances
             .iter()
             .map(|(metric, share)| (*metric, Amount::Relative(*share)));
@@ -343,10 +358,8 @@ fn a_gate_that_fails_on_a_default_beside_a_given_tolerance_says_how_to_set_it() 
             ab_test: Some(&AbSuite::of(result)),
             ..Results::default()
         };
-        let Explained {
-            figures, context, ..
-        } = Explained::of(&results, &Basis::default());
-        (figures.verdict, figures.first_line(&context).unwrap())
+        let figures = Explained::of(&results, &Basis::default());
+        (figures.verdict, figures.first_line().unwrap())
     };
     let (verdict, line) = first_line(&[(AbMetric::Throughput, 0.1)]);
     let advice = " The tolerances of 3% for mean latency and 3% for p50 latency are defaults; to accept this change, add \

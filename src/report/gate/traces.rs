@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::sections::{mark, with_checks};
-use super::{Check, Context, Explained, GateFigures, Kind, Passage, SCHEMA};
+use super::{Check, Explained, Kind, Passage};
 use crate::document::{
     self, Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, as_code, literal, prose,
 };
@@ -87,27 +87,14 @@ impl Explained {
             })),
             patterns: patterns.collect(),
         };
-        let figures = GateFigures {
-            schema: SCHEMA.to_owned(),
+        Self {
             workload: name.to_owned(),
             candidate: trace(candidate),
             baseline: Some(format::list(&Vec::from_iter(baselines().map(trace)), 3)),
-            outcome: verdict.outcome.clone(),
-            verdict: verdict.passage,
             checks,
-            exact: Vec::new(),
-            contest: None,
             notes: notes(comparison, by_pattern.has_round_trips),
-            files: Vec::new(),
-        };
-        let context = Context {
             traces: Some(by_pattern),
-            ..Context::default()
-        };
-        Self {
-            figures,
-            context,
-            verdict,
+            ..Self::new(verdict)
         }
     }
 
@@ -123,7 +110,7 @@ impl Explained {
             unused: Vec::new(),
         };
         let mut verdict = Self::of_traces(name, &nothing, objectives);
-        verdict.figures.baseline = None;
+        verdict.baseline = None;
         verdict
     }
 }
@@ -271,7 +258,7 @@ impl ByPattern {
         })
     }
 
-    pub(super) fn sections(&self, figures: &GateFigures) -> [Section; 3] {
+    pub(super) fn sections(&self, figures: &Explained) -> [Section; 3] {
         let checks = self.findings.iter().map(|finding| document::Check {
             mark: mark(finding.passage()),
             name: prose(&finding.sentence),

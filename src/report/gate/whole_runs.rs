@@ -15,7 +15,7 @@ pub(super) fn note(runs: &WholeRuns, suite: &AbSuite, plan: &Plan) -> Option<Str
     let timed: Vec<_> = suite.timed().collect();
     let contest = match timed.as_slice() {
         [] => return Some(start),
-        [only] => &only.result.contested,
+        [only] => &only.result,
         _ => {
             return Some(format!(
                 "{start} Speed and memory come from each test as a closed loop, with its parallel phases and without events."

@@ -425,7 +425,7 @@ fn hits_afterwards(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 mod tests {
     use cachebench_model::plan::{Action, LostReplies};
     use cachebench_model::recording::fixture;
-    use cachebench_model::recording::outages::{DueRequests, Outage, OutageKind};
+    use cachebench_model::recording::outages::{DueRequests, ShardOutage, Symptom};
     use cachebench_model::recording::records::Recording;
 
     fn answer(client: &str, new_master_s: f64) -> String {
@@ -439,22 +439,22 @@ mod tests {
              events: [ {{ phase: mix, at: 10s, kill: master 1 }} ]"
         ))
         .unwrap();
-        recording.variants[0].repetitions[0].phases[1].outages = Some(vec![Outage {
-            at_s: 7.6,
-            length_s: 1.9,
-            has_ended: true,
-            kind: OutageKind::Event,
-            old_rate_s: None,
-            new_master_s: Some(new_master_s),
-            requests: Some(DueRequests {
-                in_time: 600,
-                late: 94,
-                failed: 263,
-                limit_s: 0.02,
-                latest_s: 1.5,
-            }),
-        }]);
+        let outage = &mut outages(&mut recording)[0];
+        outage.new_master_s = Some(new_master_s);
+        let requests = DueRequests {
+            in_time: 600,
+            late: 94,
+            failed: 263,
+            limit_s: 0.02,
+            latest_s: 1.5,
+        };
+        outage.requests.insert("mix".to_owned(), requests);
         recording
+    }
+
+    fn outages(recording: &mut Recording) -> &mut Vec<ShardOutage> {
+        let repetition = &mut recording.variants[0].repetitions[0];
+        &mut repetition.outages.as_mut().unwrap().list
     }
 
     #[test]
@@ -474,12 +474,13 @@ mod tests {
     #[test]
     fn an_outage_in_another_phase_is_not_the_recovery_from_an_event() {
         let mut recording = failover("", 1.0);
-        let phases = &mut recording.variants[0].repetitions[0].phases;
-        phases[0].outages = Some(vec![Outage {
-            has_ended: false,
-            kind: OutageKind::Silence,
-            ..phases[1].outages.clone().unwrap().remove(0)
-        }]);
+        let silence = ShardOutage {
+            symptom: Symptom::Silence,
+            at_s: 0.1,
+            length_s: 1.9,
+            ..ShardOutage::default()
+        };
+        outages(&mut recording).insert(0, silence);
         let told = crate::headline::of(&recording).text();
         assert!(
             told.contains("After “kill master 1”, it took 1.9 s until"),
@@ -491,13 +492,14 @@ mod tests {
     fn an_outage_that_ends_with_the_request_timeout_says_so() {
         let names_timeout = |length_s| {
             let mut recording = failover("", 1.0);
-            let phases = &mut recording.variants[0].repetitions[0].phases;
-            phases[0].outages = Some(vec![Outage {
-                at_s: 1.0,
+            let unreachable = ShardOutage {
+                at_s: -29.0,
                 length_s,
-                kind: OutageKind::Unreachable,
-                ..phases[1].outages.clone().unwrap().remove(0)
-            }]);
+                has_ended: true,
+                ..ShardOutage::default()
+            };
+            outages(&mut recording).insert(0, unreachable);
+            let phases = &mut recording.variants[0].repetitions[0].phases;
             phases[0].started_s = -30.0;
             phases[0].elapsed_s = 29.0;
             phases[0].errors.insert("timeout".to_owned(), 1);

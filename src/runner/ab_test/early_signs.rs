@@ -1,8 +1,7 @@
 //! Estimates from the first measurements, before there is a verdict. Reusing data and reducing the clients can hide a regression, so
 //! both are done only if these estimates suggest none.
 
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, Verdict, judge};
 
 /// The metrics that vary little enough to show a change after a single start of the servers.
 const STEADY_METRICS: [AbMetric; 3] = [
@@ -40,9 +39,7 @@ pub(super) fn suggests_more_cpu_time(pairs: &[Samples], rules: &Rules) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_verdicts::gate::ab::{Latencies, Sample};
-    use cachebench_verdicts::gate::ab_decision::Figures;
-    use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+    use cachebench_verdicts::gate::ab::{Figures, Latencies, PAIRS_A_LAUNCH, Sample};
 
     #[test]
     fn more_cpu_time_is_a_change_whichever_metric_is_judged() {

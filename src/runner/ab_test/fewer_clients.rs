@@ -10,7 +10,7 @@ use super::Timing;
 use super::early_signs::suggests_more_cpu_time;
 use super::passes::ROUNDS;
 use super::timed::AbRun;
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::Verdict;
 
 /// Reducing so few clients would gain little, and lose all concurrency.
 const FEW_CLIENTS: u32 = 4;

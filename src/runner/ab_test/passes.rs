@@ -18,9 +18,9 @@ use cachebench_model::plan::{Load, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_support::system::steal_time;
 use cachebench_support::words::counted;
+use cachebench_verdicts::gate::ab::PAIRS_A_LAUNCH;
 use cachebench_verdicts::gate::ab::reply_mix::{Drift, ReplyMix};
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
-use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 use cachebench_workload::shortest_ttl;
 
 /// A time slice usually fills all pipelines at least this often. With fewer rounds, its latencies are those of its start and its end. With

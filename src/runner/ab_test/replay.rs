@@ -14,7 +14,7 @@ use crate::RunError;
 use cachebench_loadgen::schedule::nanoseconds;
 use cachebench_loadgen::{InterleavedLoad, SliceResult, ThreadUsage, TraceReplay};
 use cachebench_targets::Info;
-use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_verdicts::gate::ab::PAIRS_A_LAUNCH;
 use cachebench_verdicts::gate::{CacheFigures, Replayed};
 
 /// Minimum length of a time slice, as a multiple of the median latency. Shorter slices would mostly measure their own

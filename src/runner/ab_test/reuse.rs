@@ -13,7 +13,7 @@ use cachebench_model::command_table::{Command, Flag, command_keys};
 use cachebench_model::plan::{Load, Operation, Plan};
 use cachebench_targets::Info;
 use cachebench_targets::snapshot::{NotSaved, Snapshot};
-use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_verdicts::gate::ab::PAIRS_A_LAUNCH;
 
 /// Loaded data whose memory differs by a larger share has other encodings, or lacks something.
 const MEMORY_SHARE: f64 = 0.01;

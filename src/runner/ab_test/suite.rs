@@ -17,9 +17,8 @@ use cachebench_targets::calibrate_maxmemory::directives;
 use cachebench_targets::{self as targets};
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
-use cachebench_verdicts::gate::ab::Rules;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
-use cachebench_verdicts::gate::ab_decision::{LOOKS, Verdict};
+use cachebench_verdicts::gate::ab::{LOOKS, Rules, Verdict};
 
 /// The indices of a variant and of one of its phases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -28,10 +28,9 @@ use cachebench_traffic::rng::derive;
 use cachebench_verdicts::gate::ab::suite::TimedTest;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab::{
-    Judgement, Latencies, Rules, Sample, Samples, judge, judge_with, wrong_nils,
+    Figures, Judgement, Latencies, Rules, Sample, Samples, judge, judge_with, wrong_nils,
 };
-use cachebench_verdicts::gate::ab_decision::{Decision, Figures, Pair};
-use cachebench_verdicts::gate::{AbResult, Contested, Replayed, failures};
+use cachebench_verdicts::gate::{AbResult, Replayed, failures};
 
 /// Largest factor by which a time slice may have more or fewer requests than the one before.
 const CHANGE_MAX: f64 = 4.0;
@@ -52,7 +51,7 @@ const MEMORY_NOISE_BYTES_PER_CLIENT: f64 = 16.0 * 1024.0 / 10.0;
 const ORDER_DRAWS: u64 = 0x0a_0b;
 
 /// Is told the name of a test, its progress and, with [`AbProgress::Looked`], its verdicts so far.
-pub type Tell<'a> = dyn Fn(&str, AbProgress<'_>, Option<&Judgement>) + 'a;
+pub type Tell<'a> = dyn Fn(&str, AbProgress, Option<&Judgement>) + 'a;
 
 /// What the tests of a suite have in common.
 #[derive(Clone, Copy)]
@@ -231,21 +230,17 @@ impl<'a> AbRun<'a> {
             return Ok(());
         }
         let judgement = self.judgement();
-        (self.tell)(
-            &self.name,
-            AbProgress::Looked(&Decision::from(&judgement)),
-            Some(&judgement),
-        );
+        (self.tell)(&self.name, AbProgress::Looked, Some(&judgement));
         Ok(())
     }
 
     /// Whether the candidate has sent errors, corrupt values or nils that fail the gate, so that more measurements are needless.
     pub(super) fn has_wrong_reply(&self) -> bool {
         let plan = self.runs.candidate.as_ref().map(|run| &run.plan);
-        let contested = self.contested(Outcome::Complete, &judge(&[], &self.rules));
-        let mut failures = contested
+        let result = self.result(Outcome::Complete, judge(&[], &self.rules));
+        let mut failures = result
             .iter()
-            .flat_map(|contested| failures::unexpected_in_contest(contested, plan));
+            .flat_map(|result| failures::unexpected_in_contest(result, plan));
         self.wrong_nils().is_some() || failures.any(|failure| !failure.held())
     }
 
@@ -254,7 +249,7 @@ impl<'a> AbRun<'a> {
         wrong_nils::of_pairs(self.runs.both.as_ref()?, test, &self.pairs, &self.rules)
     }
 
-    pub(super) fn tell(&self, progress: AbProgress<'_>) {
+    pub(super) fn tell(&self, progress: AbProgress) {
         (self.tell)(&self.name, progress, None);
     }
 
@@ -461,7 +456,7 @@ impl<'a> AbRun<'a> {
     }
 
     /// `None` if neither the test nor the whole runs have seen the servers.
-    fn contested(&self, outcome: Outcome, judgement: &Judgement) -> Option<Contested> {
+    fn result(&self, outcome: Outcome, judgement: Judgement) -> Option<AbResult> {
         let plan = self.contest.baseline;
         let of_whole_runs = || {
             let both = self.runs.both.as_ref()?.each_ref();
@@ -471,7 +466,7 @@ impl<'a> AbRun<'a> {
             )
         };
         let (baseline, candidate) = self.servers.clone().or_else(of_whole_runs)?;
-        Some(Contested {
+        Some(AbResult {
             outcome,
             baseline,
             candidate,
@@ -479,9 +474,14 @@ impl<'a> AbRun<'a> {
             phase: plan.phases.get(self.contest.phase)?.name.clone(),
             variant: plan.variants.get(self.contest.variant)?.label.clone(),
             slice_s: self.slice.as_secs_f64(),
-            decision: Decision::from(judgement),
-            pairs: self.pairs.iter().map(Pair::from).collect(),
+            judgement,
+            rules: self.rules.clone(),
+            samples: self.pairs.clone(),
             replays: self.replays.clone(),
+            is_out_of_time: false,
+            is_one_server: self.gauges.is_one_server,
+            evictions: self.evictions.values().cloned().collect(),
+            held_back: self.held_back.values().cloned().collect(),
         })
     }
 
@@ -490,15 +490,8 @@ impl<'a> AbRun<'a> {
         let wrong_nils = self.wrong_nils();
         let note_on_clients = self.note_on_clients();
         let is_out_of_time = is_out_of_time && judgement.wants_more();
-        let mut result = AbResult::from(&self.contested(outcome, &judgement)?).with_warnings(
-            self.evictions.into_values().collect(),
-            self.held_back.into_values().collect(),
-        );
-        result.rules = self.rules;
-        result.judgement = judgement;
-        result.samples = self.pairs;
+        let mut result = self.result(outcome, judgement)?;
         result.is_out_of_time = is_out_of_time;
-        result.is_one_server = self.gauges.is_one_server;
         let mut notes = self.gauges.notes;
         if !result.samples.is_empty() {
             notes.extend(self.passes.note(&self.name));

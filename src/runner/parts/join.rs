@@ -17,7 +17,6 @@ use super::{Invitation, Meeting, Member, PartsError, name, own_threads};
 use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::{Plan, Target};
-use cachebench_stored::plan::frozen;
 use cachebench_targets::{Control, LocalMeetingServer, TargetError, external};
 
 /// Time between two attempts to reach the meeting server.
@@ -493,10 +492,7 @@ fn hash(value: &impl Hash) -> String {
 }
 
 fn digest_of_one(plan: &Plan) -> String {
-    hash(
-        &serde_json::to_string(&frozen::Plan::from(&plan.clone().on_any_machine()))
-            .unwrap_or_default(),
-    )
+    hash(&serde_json::to_string(&plan.clone().on_any_machine()).unwrap_or_default())
 }
 
 #[cfg(test)]

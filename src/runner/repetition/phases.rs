@@ -351,10 +351,6 @@ impl Run<'_> {
             outages::record(self.plan, &state.repetition, &seen, self.is_first())
         };
         state.repetition.outages = Some(outages);
-        state.repetition.fill_recoveries();
-        state
-            .repetition
-            .fill_phase_outages(self.plan.has_one_address());
     }
 
     pub(super) fn drive(

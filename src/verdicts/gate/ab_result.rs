@@ -1,73 +1,14 @@
 //! The result of an interleaved A/B test: the servers, the measurements and the decision.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::ab::{Judgement, Rules, Samples};
-use super::ab_decision::{Decision, Pair};
 use cachebench_model::recording::records::{Machine, Outcome, Reads, Server};
 
-/// The result of an A/B test with all metrics. It is serialized without what [`Contested`] contains.
+/// The result of the interleaved A/B test of one phase of one variant.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct AbResult {
-    /// The servers, and the measurements and verdicts of the first six metrics.
-    #[serde(skip)]
-    pub contested: Contested,
-    /// The rules by which the test was judged.
-    #[serde(skip)]
-    pub rules: Rules,
-    /// The verdicts on all metrics, including the longest stall and the CPU time per request.
-    pub judgement: Judgement,
-    /// More measurements for each of the pairs in `contest`.
-    pub samples: Vec<Samples>,
-    /// Whether the time limit has ended the test.
-    pub is_out_of_time: bool,
-    /// Whether baseline and candidate are one server, so that only their speed can be compared.
-    pub is_one_server: bool,
-    /// A warning for each shared server that evicted keys during the test.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) evictions: Vec<String>,
-    /// A warning for each server whose requests were held back to protect the keys of others.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) held_back: Vec<String>,
-}
-
-impl AbResult {
-    pub fn with_warnings(self, evictions: Vec<String>, held_back: Vec<String>) -> Self {
-        Self {
-            evictions,
-            held_back,
-            ..self
-        }
-    }
-
-    pub fn evictions(&self) -> &[String] {
-        &self.evictions
-    }
-
-    pub fn held_back(&self) -> &[String] {
-        &self.held_back
-    }
-}
-
-impl From<&Contested> for AbResult {
-    fn from(contested: &Contested) -> Self {
-        Self {
-            contested: contested.clone(),
-            rules: Rules::default(),
-            judgement: Judgement::from(&contested.decision),
-            samples: contested.pairs.iter().map(Samples::from).collect(),
-            is_out_of_time: false,
-            is_one_server: false,
-            evictions: Vec::new(),
-            held_back: Vec::new(),
-        }
-    }
-}
-
-/// The result of an interleaved A/B test.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Contested {
     /// Whether the A/B test was completed, was interrupted by the user, or failed. It is complete when it has reached a
     /// verdict or the maximum number of measurements.
     pub outcome: Outcome,
@@ -85,17 +26,30 @@ pub struct Contested {
     /// Length in seconds of the time slices in which the servers get load alternately.
     pub slice_s: f64,
     /// The verdicts on the candidate, and whether the machine was quiet enough for the test.
-    pub decision: Decision,
+    pub judgement: Judgement,
+    /// The rules by which the test was judged.
+    #[serde(skip)]
+    pub rules: Rules,
     /// The measurements of all servers over short periods, in time order.
-    pub pairs: Vec<Pair>,
+    pub samples: Vec<Samples>,
     /// The state of the caches after each replay of a trace. Every replay starts from the beginning of the trace, with
     /// fresh servers.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replays: Vec<Replayed>,
+    /// Whether the time limit has ended the test.
+    pub is_out_of_time: bool,
+    /// Whether baseline and candidate are one server, so that only their speed can be compared.
+    pub is_one_server: bool,
+    /// A warning for each shared server that evicted keys during the test.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub evictions: Vec<String>,
+    /// A warning for each server whose requests were held back to protect the keys of others.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub held_back: Vec<String>,
 }
 
 /// A replay of a trace in which all servers got the same requests.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Replayed {
     /// Number of requests that each server got.
     pub requests: u64,
@@ -108,7 +62,7 @@ pub struct Replayed {
 }
 
 /// The state of a server's cache after the replay of a trace.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct CacheFigures {
     /// Number of reads that found their key.
     pub hits: u64,

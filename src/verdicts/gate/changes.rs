@@ -8,7 +8,6 @@ use super::comparable::{
 use cachebench_model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
-use cachebench_stored::plan::as_stored;
 use cachebench_workload::describe;
 
 /// The differences between two plans that remain when the judged changes are undone.
@@ -192,7 +191,7 @@ fn has_other_trace(baseline: &Recording, candidate: &Recording, phase: usize) ->
     };
     if before.content.is_some() && now.content.is_some() {
         return before.content != now.content
-            || as_stored(&before.format) != as_stored(&now.format);
+            || before.format.comparable() != now.format.comparable();
     }
     // A simulation has no checksum of its trace, so the number of requests has to tell.
     let requests = |recording: &Recording, variant: usize| {

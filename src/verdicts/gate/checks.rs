@@ -3,13 +3,12 @@
 use super::ab::suite::{AbSuite, TimedTest, Untimed};
 use super::ab::whole::WholeRuns;
 use super::ab::wrong_nils::WrongNils;
-use super::ab::{AbMetric, CommandFinding, Finding};
-use super::ab_decision::Verdict;
+use super::ab::{AbMetric, CommandFinding, Finding, Verdict};
 use super::exact::{self, FigureGate};
 use super::failures::{self, FailureGate, Unexpected};
 use super::unanswered::{self, UnansweredGate};
 use super::unverified::{self, Gap};
-use super::{Contested, coverage, expectations};
+use super::{AbResult, coverage, expectations};
 use crate::difference::Omission;
 use crate::verdict::{GateVerdict, Passage};
 use cachebench_model::recording::records::{Outcome, Recording};
@@ -118,8 +117,8 @@ impl Check<'_> {
 
 impl<'a> Results<'a> {
     /// The A/B test that scripts find in the fields of a gate with a single one.
-    pub fn contest(&self) -> Option<&'a Contested> {
-        Some(&self.ab_test?.primary()?.result.contested)
+    pub fn contest(&self) -> Option<&'a AbResult> {
+        Some(&self.ab_test?.primary()?.result)
     }
 
     /// The whole runs of the baseline and the candidate in an A/B test.
@@ -236,14 +235,14 @@ impl<'a> Results<'a> {
     /// What went wrong while the speed of `test` was measured.
     fn beside_test(&self, test: &'a TimedTest) -> Vec<Check<'a>> {
         // Requests that wait for an allowance measure the free memory of a server, and not its speed.
-        let held_back = test.result.held_back().iter();
+        let held_back = test.result.held_back.iter();
         let mut checks: Vec<_> = held_back
             .map(|why| {
                 Subject::Unverified(unverified::gap("speed", why.clone())).is(Passage::CannotTell)
             })
             .collect();
         let plan = self.recording.map(|one| &one.plan);
-        for gate in failures::unexpected_in_contest(&test.result.contested, plan) {
+        for gate in failures::unexpected_in_contest(&test.result, plan) {
             // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
             let passage = Passage::failed_unless(self.both_runs().is_some() && gate.held());
             checks.push(Subject::FailuresWhileTimed(gate).is(passage));

@@ -5,10 +5,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{changes, in_words, same_templates};
-use cachebench_model::plan::compared::SEPARATOR;
 use cachebench_model::plan::{Action, Capacity, Client, Phase, Plan, Target};
 use cachebench_model::recording::records::{Machine, Recording};
-use cachebench_stored::plan::as_stored;
 use cachebench_support::lists::distinct;
 use cachebench_workload::permission::prefix_of;
 use cachebench_workload::{describe, permission};
@@ -178,10 +176,32 @@ pub(super) fn of_each_plan(
     distinct(found)
 }
 
-fn labels(plan: &Plan) -> Vec<String> {
-    plan.variants
-        .iter()
-        .map(|variant| variant.label.clone())
+/// The label of a variant, and the one that later releases give it. Only those of early baselines differ.
+#[derive(Clone, Copy)]
+struct Label<'a> {
+    own: &'a str,
+    later: &'a str,
+}
+
+impl<'a> Label<'a> {
+    fn new(own: &'a str, plan: &'a Plan) -> Self {
+        let later = plan.later_labels.get(own).map_or(own, String::as_str);
+        Self { own, later }
+    }
+}
+
+fn labels(plan: &Plan) -> Vec<Label<'_>> {
+    let variants = plan.variants.iter();
+    variants
+        .map(|variant| Label::new(&variant.label, plan))
+        .collect()
+}
+
+/// The labels of the variants that have results.
+fn measured_labels(recording: &Recording) -> Vec<Label<'_>> {
+    let variants = recording.variants.iter();
+    variants
+        .map(|variant| Label::new(&variant.label, &recording.plan))
         .collect()
 }
 
@@ -313,7 +333,7 @@ fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
             && let Some(recorded) = load.recorded.as_deref_mut()
         {
             recorded.prefix.clear();
-            recorded.format = as_stored(&recorded.format);
+            recorded.format = recorded.format.comparable();
             if other.is_some() && recorded.content.is_some() {
                 recorded.files.clear();
             } else {
@@ -393,120 +413,44 @@ fn setting(one: &Recording, name: &str) -> String {
 /// Returns pairs of indices: a variant of the first recording, and the matching variant of the other recording.
 #[must_use]
 pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
-    let labels = |one: &Recording| -> Vec<String> {
-        let variants = one.variants.iter();
-        variants.map(|variant| variant.label.clone()).collect()
-    };
-    with_masked(
-        matching_labels(&labels(first), &labels(other)),
-        &first.plan,
-        &other.plan,
-    )
+    matching_labels(&measured_labels(first), &measured_labels(other))
 }
 
 /// Returns the labels of variants that exist in `baseline` but not in `plan`.
 #[must_use]
 pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
-    let (before, now) = (labels(baseline), labels(plan));
-    let matched = with_masked(matching_labels(&before, &now), baseline, plan);
-    let variants = baseline.variants.iter().enumerate();
-    variants
-        .filter(|(index, _)| !matched.iter().any(|(first, _)| first == index))
-        .filter(|(_, variant)| {
-            with_default_sizes(&variant.label, &before)
-                .is_none_or(|(load, _)| now.iter().all(|label| label != load))
-        })
-        .map(|(_, variant)| variant.label.clone())
-        .collect()
-}
-
-/// Adds the variants that are the same command in the same place, if only one label is masked. Earlier releases did not mask labels.
-fn with_masked(
-    mut matched: Vec<(usize, usize)>,
-    first: &Plan,
-    other: &Plan,
-) -> Vec<(usize, usize)> {
-    for index in 0..first.variants.len().min(other.variants.len()) {
-        let [before, now] =
-            [first, other].map(|plan| plan.of_variant(index).spawn_command.line(""));
-        let [was_masked, is_masked] = [first, other].map(|plan| {
-            plan.variants[index]
-                .label
-                .contains(cachebench_support::mask::MASK)
-        });
-        let is_free = matched
-            .iter()
-            .all(|(first, other)| *first != index && *other != index);
-        if is_free && was_masked != is_masked && before == now {
-            matched.push((index, index));
+    let before = labels(baseline);
+    let now = labels(plan);
+    let matched = matching_labels(&before, &now);
+    let mut missing = Vec::new();
+    for (index, label) in before.iter().enumerate() {
+        let is_matched = matched.iter().any(|(first, _)| *first == index);
+        if !is_matched && now.iter().all(|other| other.own != label.later) {
+            missing.push(label.own.to_owned());
         }
     }
-    matched.sort_unstable();
-    matched
+    missing
 }
 
 /// Returns pairs of indices of matching variants, given the labels of all variants in two recordings. Variants match if
-/// they have the same label, or if each recording has only one.
-fn matching_labels(first: &[String], other: &[String]) -> Vec<(usize, usize)> {
+/// they have the same label, or if each recording has only one. Of several with the same later label, the last one has it.
+fn matching_labels(first: &[Label<'_>], other: &[Label<'_>]) -> Vec<(usize, usize)> {
     if let ([_], [_]) = (first, other) {
         return vec![(0, 0)];
     }
-    let of_label = |label: &String| {
-        let same = other.iter().position(|one| one == label);
-        same.or_else(|| {
-            other.iter().position(|candidate| {
-                *candidate == with_unit(label) || with_unit(candidate) == *label
-            })
-        })
-    };
-    let labels = first.iter().enumerate();
-    labels
-        .filter_map(|(index, label)| {
-            let unlimited = || {
-                let (load, largest) = with_default_sizes(label, first)?;
-                other
-                    .iter()
-                    .position(|one| one == load)
-                    .filter(|_| largest == index)
-            };
-            Some((index, of_label(label).or_else(unlimited)?))
-        })
-        .collect()
-}
-
-/// Simulations of earlier releases gave each compared load sizes from 1% to 100% of its keys, of
-/// which the last stands for no limit. If `label` is one of these, returns the label of its load
-/// and the index of that last size in `all`.
-fn with_default_sizes<'a>(label: &'a str, all: &[String]) -> Option<(&'a str, usize)> {
-    let (load, _) = label.rsplit_once(SEPARATOR)?;
-    let keys = |label: &String| -> Option<u64> {
-        label
-            .strip_prefix(load)?
-            .strip_prefix(SEPARATOR)?
-            .strip_suffix(" keys")?
-            .replace(',', "")
-            .parse()
-            .ok()
-    };
-    let sizes: Vec<u64> = all.iter().filter_map(keys).collect();
-    let largest = *sizes.last()?;
-    let mut defaults = [100, 50, 20, 10, 5, 2, 1]
-        .map(|divisor| (largest / divisor).max(1))
-        .to_vec();
-    defaults.dedup();
-    (sizes == defaults).then_some((load, all.iter().rposition(|one| keys(one).is_some())?))
-}
-
-/// Simulations of earlier releases wrote `1048576 bytes` at the end of a label, where it now has `1 MiB`.
-fn with_unit(label: &str) -> String {
-    let size = label.rsplit(SEPARATOR).next().unwrap_or(label);
-    match size
-        .strip_suffix(" bytes")
-        .and_then(|bytes| bytes.parse().ok())
-    {
-        Some(bytes) => label.replace(size, &cachebench_model::stats::format::bytes(bytes)),
-        None => label.to_owned(),
+    let mut pairs = Vec::new();
+    for (index, label) in first.iter().enumerate() {
+        let mut partner = other.iter().position(|one| one.own == label.own);
+        if partner.is_none()
+            && first[index + 1..]
+                .iter()
+                .all(|one| one.later != label.later)
+        {
+            partner = other.iter().rposition(|one| one.later == label.later);
+        }
+        pairs.extend(partner.map(|partner| (index, partner)));
     }
+    pairs
 }
 
 #[cfg(test)]
@@ -524,10 +468,17 @@ mod tests {
     }
 
     #[test]
-    fn a_size_in_bytes_matches_the_same_size_with_a_unit() {
-        let old = ["lru / 1048576 bytes", "lru / 2048 bytes"].map(str::to_owned);
-        let new = ["lru / 2 KiB", "lru / 1 MiB"].map(str::to_owned);
-        assert_eq!(matching_labels(&old, &new), [(0, 1), (1, 0)]);
+    fn a_variant_of_an_early_baseline_matches_by_its_later_label() {
+        let label = |own, later| Label { own, later };
+        let old = [
+            label("lru / 2048 bytes", "lru / 2 KiB"),
+            label("ttl 1m / 125 keys", "ttl 1m"),
+            label("ttl 1m / 250 keys", "ttl 1m"),
+        ];
+        let new = ["ttl 5m", "ttl 1m", "lru / 2 KiB"].map(|own| label(own, own));
+        assert_eq!(matching_labels(&old, &new), [(0, 2), (2, 1)]);
+        assert_eq!(matching_labels(&new, &old), [(1, 2), (2, 0)]);
+        assert_eq!(matching_labels(&old, &old), [(0, 0), (1, 1), (2, 2)]);
     }
 
     #[test]
@@ -648,13 +599,5 @@ mod tests {
         let (a, mut b) = (zipf_read(), zipf_read());
         b.variants[0].label = "allkeys-lfu".to_owned();
         assert_eq!(matching_variants(&a, &b), [(0, 0)]);
-    }
-
-    #[test]
-    fn the_largest_default_size_of_an_old_simulation_matches_no_limit() {
-        let old = [2, 5, 12, 25, 50, 125, 250].map(|keys| format!("ttl 1m / {keys} keys"));
-        let new = ["ttl 5m", "ttl 1m"].map(str::to_owned);
-        assert_eq!(matching_labels(&old, &new), [(6, 1)]);
-        assert_eq!(matching_labels(&old[1..], &new), []);
     }
 }

@@ -127,6 +127,7 @@ pub fn holds(left: f64, comparison: Comparison, right: f64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::metric::RunMeasure;
 
     #[test]
     fn equal_servers_have_no_difference_in_any_metric() {
@@ -159,7 +160,7 @@ mod tests {
             });
         let plan = cachebench_model::recording::fixture::zipf_read().plan;
         assert_eq!(
-            Selector::of(&plan, cachebench_model::plan::Metric::LostWrites)
+            Selector::of(&plan, AnyMetric::Run(RunMeasure::LostWrites))
                 .unwrap()
                 .value(&variant),
             Some(4.0)

@@ -4,8 +4,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::Contested;
-use super::ab_decision::{Figures, Pair};
+use super::AbResult;
+use super::ab::{Figures, Samples};
 use super::comparable::matching_variants;
 use super::limits::{self, Stance, stance};
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
@@ -247,7 +247,7 @@ fn total(
 
 /// Returns the failures of the candidate that fail an A/B test. `plan` is the candidate's, if it has expectations or objectives.
 /// Where these allow failures without naming a rate, the candidate may have as many as the baseline.
-pub fn unexpected_in_contest(contest: &Contested, plan: Option<&Plan>) -> Vec<FailureGate> {
+pub fn unexpected_in_contest(contest: &AbResult, plan: Option<&Plan>) -> Vec<FailureGate> {
     let place = plan.and_then(|plan| {
         let variant = plan
             .variants
@@ -283,18 +283,18 @@ pub fn unexpected_in_contest(contest: &Contested, plan: Option<&Plan>) -> Vec<Fa
 
 /// Compares the failures of both servers in an A/B test.
 #[must_use]
-pub fn of_contest(contest: &Contested) -> Vec<FailureGate> {
+pub fn of_contest(contest: &AbResult) -> Vec<FailureGate> {
     let gate = |failure, of: fn(&Figures) -> Failed| {
-        let total = |side: fn(&Pair) -> &Figures| {
-            let sides = contest.pairs.iter().map(side);
+        let total = |side: fn(&Samples) -> &Figures| {
+            let sides = contest.samples.iter().map(side);
             sides.map(of).fold(Failed::default(), Failed::plus)
         };
         FailureGate {
             variant: contest.variant.clone(),
             phase: contest.phase.clone(),
             failure,
-            baseline: Some(total(|pair| &pair.baseline)),
-            candidate: total(|pair| &pair.candidate),
+            baseline: Some(total(|pair| &pair.baseline.figures)),
+            candidate: total(|pair| &pair.candidate.figures),
         }
     };
     vec![

@@ -9,7 +9,6 @@
 //! any change.
 
 pub mod ab;
-pub mod ab_decision;
 pub(crate) mod ab_result;
 mod batched_latency;
 pub mod behaviour;
@@ -32,7 +31,7 @@ pub mod unanswered;
 mod unverified;
 pub mod warm_up;
 
-pub use ab_result::{AbResult, CacheFigures, Contested, Replayed};
+pub use ab_result::{AbResult, CacheFigures, Replayed};
 
 use cachebench_model::plan::Expectation;
 use cachebench_model::recording::records::Recording;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::comparable::{self, Aspect, Difference, difference, matching_variants};
 use super::exact::SAMPLE;
-use super::{Contested, changes};
+use super::{AbResult, changes};
 use cachebench_model::plan::{Capacity, Directive, Plan};
 use cachebench_model::recording::records::{Recording, Server, VariantRecord};
 use cachebench_support::lists::distinct;
@@ -99,7 +99,7 @@ pub fn changed(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
 }
 
 /// The differences between the servers of an A/B test, which have these plans.
-pub fn of_contest(contest: &Contested, baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
+pub fn of_contest(contest: &AbResult, baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
     let sides = [
         (&contest.baseline, baseline),
         (&contest.candidate, candidate),

@@ -120,6 +120,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
         unknown_settings: Vec::new(),
+        later_labels: Default::default(),
     };
     complete(&mut plan, (&servers, &mut traffic), workload, cx);
     plan

@@ -3,7 +3,6 @@
 use crate::{Changes, load, parse};
 use crate::{Edit, Setting};
 use cachebench_model::plan::{Capacity, Plan, Rate, Variant};
-use cachebench_stored::plan::frozen;
 
 const PHASES: &str = "keys: { count: 100 }\nphases: [ save, mix: { operations: { get: 50%, set: 50% }, count: 200 } ]\n";
 
@@ -119,8 +118,7 @@ fn passwords_reach_their_targets_and_nothing_that_is_shown() {
         [password(0), password(1)],
         ["first-secret", "second-secret"]
     );
-    let shown = serde_json::to_string(&frozen::Plan::from(&plan.clone().masked())).unwrap()
-        + &crate::describe(&plan);
+    let shown = serde_json::to_string(&plan).unwrap() + &crate::describe(&plan);
     assert!(!shown.contains("secret"), "{shown}");
 }
 

@@ -10,8 +10,8 @@ use super::{of_release, text_of_release};
 use crate::tool::{Ending, cachebench};
 
 /// The releases that have `baselines/`.
-const RELEASES: [&str; 6] = [
-    "5480c5a", "be9712d", "297e3729", "909446b0", "fda3925a", "a6fdd486",
+const RELEASES: [&str; 7] = [
+    "5480c5a", "be9712d", "297e3729", "909446b0", "fda3925a", "a6fdd486", "c8d3646e",
 ];
 
 /// Runs `line` among the inputs. Its word `OUT` stands for a path in `folder`.

@@ -2,6 +2,8 @@
 
 mod behaviour;
 mod interface;
+mod other_kinds;
+mod recordings;
 mod results;
 mod settings_and_results;
 mod stored_files;

@@ -10,55 +10,17 @@ use cachebench_model::recording::merge::add_recording;
 use cachebench_model::recording::records::Recording;
 use cachebench_runner as runner;
 use cachebench_runner::NoObserver;
-use cachebench_stored::plan::frozen;
-use cachebench_stored::read::{self, read};
+use cachebench_stored::read;
 use cachebench_verdicts::gate::comparable::plan_differences;
 use cachebench_workload::{Changes, load, parse};
 use serde_json::Value;
 
 use super::of_release;
-use super::stored_files::must_have_the_values_of;
 use crate::common::{Kind, Server};
-use crate::tool::{Ending, Place, cachebench};
+use crate::tool::Place;
 
 fn json(file: &Path) -> Value {
     serde_json::from_slice(&fs::read(file).expect("a file")).expect("JSON")
-}
-
-#[test]
-fn a_recording_is_written_again_with_every_note_and_entry() {
-    let files: Vec<_> = fs::read_dir(of_release("5480c5a", "recordings"))
-        .unwrap()
-        .collect();
-    assert_eq!(files.len(), 8);
-    for file in files.into_iter().map(|file| file.unwrap().path()) {
-        let (folder, mut old) = (tempfile::tempdir().unwrap(), json(&file));
-        let again = json(&write_recording(&read(&file).unwrap(), folder.path()).unwrap());
-        // A program gets the recording without the place that it came from.
-        for field in ["behaviour", "commit", "branch"] {
-            old.as_object_mut().unwrap().remove(field);
-        }
-        must_have_the_values_of(&old, &again);
-        assert_eq!(again["plan"], old["plan"], "{}", file.display());
-        assert_eq!(again["cells"], old["cells"], "{}", file.display());
-        let mut report = cachebench();
-        Ending::of(
-            report
-                .arg("report")
-                .arg(&file)
-                .arg("--out")
-                .arg(folder.path()),
-        )
-        .must_be(0, &[]);
-    }
-}
-
-fn to_json(plan: &Plan) -> Value {
-    serde_json::to_value(frozen::Plan::from(plan)).expect("JSON")
-}
-
-fn from_json(json: Value) -> Plan {
-    Plan::from(&serde_json::from_value::<frozen::Plan>(json).expect("a plan"))
 }
 
 fn run(plan: &Plan) -> Recording {
@@ -115,7 +77,7 @@ fn compared_servers_get_their_passwords_although_no_file_has_them() {
     );
     let folder = tempfile::tempdir().unwrap();
     let text = fs::read_to_string(write_recording(&recording, folder.path()).unwrap()).unwrap();
-    assert!(!text.contains("-secret") && !text.contains("compare.password"));
+    assert!(!text.contains("-secret"));
 }
 
 #[test]
@@ -139,7 +101,7 @@ fn names_of_files_and_columns_are_taken_as_they_are() {
         &Changes::default(),
     )
     .unwrap();
-    let stored = from_json(to_json(&plan));
+    let stored: Plan = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
     assert_eq!(stored, plan);
     assert!(
         run(&stored).variants[0].repetitions[0]
@@ -192,17 +154,12 @@ fn a_simulation_of_compared_servers_stores_nothing_about_their_passwords() {
     );
     place.must_end(0, "simulate workload.yaml --capacity 10 --out out");
     let text = place.text("out/recording.json");
-    assert!(
-        text.contains("compare.changes")
-            && !text.contains("compare.password")
-            && !text.contains("S3cretPw")
-    );
+    assert!(text.contains("127.0.0.1") && !text.contains("S3cretPw"));
 }
 
 #[test]
 fn a_column_with_a_unit_in_its_name_is_that_of_an_earlier_release() {
     let plan = parse("phases: [ replay: { file: t.csv, format: csv, columns: { key: key, time: time (in days) } } ]").unwrap();
-    let mut earlier = to_json(&plan);
-    assert!(earlier.as_object_mut().unwrap().remove("traces").is_some());
-    assert_eq!(plan_differences(&from_json(earlier), &plan), []);
+    let earlier = parse("phases: [ replay: { file: t.csv, format: csv, columns: { key: key, time: time }, time_unit: days } ]").unwrap();
+    assert_eq!(plan_differences(&earlier, &plan), []);
 }

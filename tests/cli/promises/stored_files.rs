@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use cachebench_sizing::sample::key_sample::KeySample;
-use cachebench_stored::read::read;
-use cachebench_stored::recording::StoredRecording;
 use embedded_server::cluster::{Cluster, Settings};
 use serde_json::Value;
 
@@ -13,7 +11,7 @@ use super::{fixture, fixture_json, fixture_text, output_of};
 use crate::common::{Kind, Server};
 
 /// Every number, text and truth value of a document by its JSON pointer.
-fn leaves(value: &Value, pointer: &str) -> BTreeMap<String, Value> {
+pub(super) fn leaves(value: &Value, pointer: &str) -> BTreeMap<String, Value> {
     let below = |name: &dyn ToString, one| leaves(one, &format!("{pointer}/{}", name.to_string()));
     match value {
         Value::Null => BTreeMap::new(),
@@ -39,23 +37,6 @@ fn must_have_the_fields_of(old: &Value, new: &Value) {
     let is_field = |pointer: &String| !pointer.ends_with(|last: char| last.is_ascii_digit());
     for pointer in leaves(old, "").into_keys().filter(is_field) {
         assert!(new.contains_key(&pointer), "{pointer} is gone");
-    }
-}
-
-#[test]
-fn recordings_are_read_whole_and_reported() {
-    for (name, phase) in [
-        ("flood", "save"),
-        ("cluster", "mix"),
-        ("shop", "mix"),
-        ("fan_out", "fan_out"),
-    ] {
-        let file = format!("recordings/{name}.json");
-        let recording = read(&fixture(&file)).unwrap();
-        let again = serde_json::to_value(StoredRecording::from(&recording)).unwrap();
-        must_have_the_values_of(&fixture_json(&file), &again);
-        let summary = output_of(&format!("report {file}"));
-        assert_eq!(summary["cells"][0]["phases"][0]["name"], phase);
     }
 }
 

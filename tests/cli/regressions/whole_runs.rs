@@ -30,7 +30,9 @@ fn hits_and_survivors_are_those_of_the_workload_whichever_phase_is_timed() {
         said.lines().next(),
         Some("FAILED  after.hit_ratio fell from 100.00% to 0.00%.")
     );
-    let finding = &place.json("ab/gate.json")["ab_test"]["judgement"]["candidate"][0];
+    let result = place.json("ab/gate.json");
+    let last_test = result["tests"].as_array().unwrap().last().unwrap();
+    let finding = &last_test["judgement"]["candidate"][0];
     assert_eq!(finding["values"], serde_json::json!([1.0, 0.0]));
 
     let unread = FLOODED.replace("0..20, on_miss: set }", "0..20 }")
@@ -165,7 +167,7 @@ fn a_nil_for_a_stored_key_fails_the_gate_before_any_speed_is_measured() {
     let options = format!("workload.yaml --baseline embedded {candidate} {SHORT}");
     let result = gate(&place, &options);
     assert_eq!(with_outcome(&result, "failed"), ["read.misses"]);
-    assert_eq!(result["contest"]["decision"]["pairs"], 0);
+    assert_eq!(result["tests"][0]["judgement"]["pairs"], 0);
     assert_eq!(
         failed(&place, &format!("{options} --objective read.misses<=1")),
         ""

@@ -2,6 +2,7 @@
 
 use std::process::{Child, Command};
 
+use cachebench_model::recording::outages::longest_recovery_s;
 use cachebench_model::recording::records::EventRecord;
 
 use super::{first_repetition, redis};
@@ -99,15 +100,17 @@ fn a_master_that_somebody_kills_gets_an_event_with_its_recovery() {
         panic!("{events:?}")
     };
     assert_eq!(failover.what, "failover from master 2 to replica 2");
-    let own = failover
-        .recoveries
-        .iter()
-        .find(|one| one.node == "master 2");
-    let served_s = own.and_then(|one| one.first_success_s);
-    assert!(served_s.is_some_and(|time| time >= 2.0), "{failover:?}");
     let repetition = first_repetition(&place);
+    let outages = repetition.outages_after(failover);
+    let own = outages
+        .iter()
+        .find(|outage| outage.shard.as_deref() == Some("master 2"));
+    assert!(
+        own.is_some_and(|outage| outage.has_ended && outage.end_s() - failover.at_s >= 2.0),
+        "{outages:?}"
+    );
     let longest = repetition.recovery_in(&repetition.phases[0]).unwrap();
-    assert_eq!(longest.first_success_s, failover.recovery_s());
+    assert_eq!(longest.first_success_s, longest_recovery_s(&outages));
     assert!(
         report.contains("keys of master 2 served again after"),
         "{report}"
@@ -164,14 +167,19 @@ fn a_frozen_master_is_left_before_any_request_times_out() {
     }
     nodes[1].kill();
     let (events, report) = stop(run, &place);
-    assert!(events[0].recovery_s().is_some(), "{events:?}");
-    let recording = place.json("out/recording.json");
-    let outage = &recording["cells"][0]["repetitions"][0]["phases"][0]["outages"][0];
-    let count = |name: &str| outage["requests"][name].as_f64().unwrap();
-    let due = 200.0 * outage["length_s"].as_f64().unwrap();
-    let counted = count("in_time") + count("late") + count("failed");
-    assert!((counted - due).abs() <= 2.0, "{outage}");
-    assert!(count("late") > 0.0, "{outage}");
+    let repetition = first_repetition(&place);
+    let outages = repetition.outages();
+    let episode = outages.episodes().next().expect("an outage");
+    assert!(episode.has_event(), "{events:?}");
+    assert!(
+        episode.0.iter().all(|outage| outage.has_ended),
+        "{episode:?}"
+    );
+    let requests = episode.requests(|_| true).unwrap();
+    let due = 200.0 * (episode.times_s().end - episode.times_s().start);
+    let counted = (requests.in_time + requests.late + requests.failed) as f64;
+    assert!((counted - due).abs() <= 2.0, "{episode:?}");
+    assert!(requests.late > 0, "{episode:?}");
     assert!(
         report.contains("requests that were due meanwhile"),
         "{report}"

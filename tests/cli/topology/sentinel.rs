@@ -119,9 +119,11 @@ fn a_run_follows_the_sentinels_to_the_new_master() {
     let [failover] = repetition.events.as_slice() else {
         panic!("{:?}", repetition.events)
     };
+    let outages = repetition.outages_after(failover);
     assert!(
-        failover.recovery_s().is_some_and(|time| time >= 0.4),
-        "{failover:?}"
+        cachebench_model::recording::outages::longest_recovery_s(&outages)
+            .is_some_and(|time| time.is_finite() && time >= 0.4),
+        "{outages:?}"
     );
     let read_back = repetition.read_back.unwrap();
     assert_eq!((read_back.keys, read_back.unread), (200, 0));

@@ -258,12 +258,14 @@ events:
         [metric("after.misses"), metric("read_back.lost")],
         [lost; 2]
     );
-    let kill = first_repetition(&place).events.remove(0);
+    let repetition = first_repetition(&place);
+    let kill = &repetition.events[0];
     assert_eq!(kill.what, "kill server 2");
     assert!(
-        kill.recoveries
+        repetition
+            .outages_after(kill)
             .iter()
-            .any(|one| one.node == "server 2" && one.first_success_s.is_some()),
+            .any(|outage| outage.shard.as_deref() == Some("server 2") && outage.has_ended),
         "{kill:?}"
     );
 }

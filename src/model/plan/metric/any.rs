@@ -1,18 +1,25 @@
-//! A metric of a plan, whether or not the public [`Metric`] has a variant for it.
+//! A metric of a plan.
 
-use super::{Definition, Metric, PhaseMeasure, RunMeasure};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Definition, PhaseMeasure, RunMeasure};
 
 /// Any row of the catalogue, with the part of a plan that it describes.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum AnyMetric {
     /// The number is an index into the plan's phases.
     Phase(usize, Part, PhaseMeasure),
+    /// A metric of the whole repetition.
     Run(RunMeasure),
 }
 
 /// The requests of a phase that a metric describes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Part {
+    /// All requests of the phase.
     Whole,
     /// The number is an index into the phase's operations.
     Operation(usize),
@@ -50,44 +57,6 @@ impl AnyMetric {
         match self {
             Self::Phase(phase, ..) => Some(phase),
             Self::Run(_) => None,
-        }
-    }
-
-    /// The same metric in the public enum, if that has it.
-    pub fn public(self) -> Option<Metric> {
-        Some(match self {
-            Self::Phase(phase, Part::Whole, measure) => Metric::Phase(phase, measure.public()?),
-            Self::Phase(phase, Part::Operation(index), measure) => {
-                Metric::Operation(phase, index, measure.public()?)
-            }
-            Self::Phase(phase, Part::Space(index), measure) => {
-                Metric::Space(phase, index, measure.public()?)
-            }
-            Self::Run(RunMeasure::GroupSurvival(group)) => Metric::GroupSurvival(group),
-            Self::Run(RunMeasure::Fidelity) => Metric::Fidelity,
-            Self::Run(RunMeasure::LostWrites) => Metric::LostWrites,
-            Self::Run(RunMeasure::EvictedKeys) => Metric::EvictedKeys,
-            Self::Run(RunMeasure::UsedMemory) => Metric::UsedMemory,
-            Self::Run(_) => return None,
-        })
-    }
-}
-
-impl From<Metric> for AnyMetric {
-    fn from(metric: Metric) -> Self {
-        match metric {
-            Metric::Phase(phase, measure) => Self::Phase(phase, Part::Whole, measure.into()),
-            Metric::Operation(phase, index, measure) => {
-                Self::Phase(phase, Part::Operation(index), measure.into())
-            }
-            Metric::Space(phase, index, measure) => {
-                Self::Phase(phase, Part::Space(index), measure.into())
-            }
-            Metric::GroupSurvival(group) => Self::Run(RunMeasure::GroupSurvival(group)),
-            Metric::Fidelity => Self::Run(RunMeasure::Fidelity),
-            Metric::LostWrites => Self::Run(RunMeasure::LostWrites),
-            Metric::EvictedKeys => Self::Run(RunMeasure::EvictedKeys),
-            Metric::UsedMemory => Self::Run(RunMeasure::UsedMemory),
         }
     }
 }

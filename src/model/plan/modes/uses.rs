@@ -47,7 +47,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         following, survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
         // These are findings about the workload, and no settings.
         spawns_with_password: _,
-        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, outside_files: _, has_early_elements: _,
+        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, later_labels: _, outside_files: _, has_early_elements: _,
     } = plan;
     let mut uses = Uses::default();
     uses.always(&row::TITLES, (name, question, labels, answer));

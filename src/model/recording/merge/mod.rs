@@ -73,7 +73,6 @@ pub fn add_repetition(
     }
     whole.timeline = timeline::merged(whole, other, &began);
     whole.outages = Some(outages);
-    whole.fill_phase_outages(plan.has_one_address());
     if let Some(mine) = &mut whole.cluster {
         if let Some(theirs) = their_cluster {
             cluster::add(mine, theirs)?;
@@ -97,7 +96,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, unix_socket: _, steady_state: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _, others_cpu_share: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
         unspecific_error: _, stalls: _, latency_by_node: _, network: _, // See `add_details` and `add_stalls`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
@@ -547,9 +546,13 @@ mod tests {
             let mut event = fixture::failover().variants[0].repetitions[0].events[0].clone();
             // In the other recordings, the phase began at another time.
             event.at_s = first_success_s + 0.05;
-            event.recoveries[0].first_success_s = Some(first_success_s);
             recording.variants[0].repetitions[0] = repetition(first_success_s, 0.1, &[30]);
             recording.variants[0].repetitions[0].events = vec![event];
+            fixture::recover(
+                &mut recording.variants[0].repetitions[0],
+                Some(first_success_s),
+                Some(2.1),
+            );
             recording
         };
         let mut whole = recovering(1.0);

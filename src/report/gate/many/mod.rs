@@ -13,8 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Explained, ab_summary};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_verdicts::gate::ab::AbMetric;
-use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::ab::{AbMetric, Verdict};
 pub use cachebench_verdicts::verdict::Ending;
 
 /// The name and version of the JSON format.
@@ -120,9 +119,7 @@ pub struct Change {
 
 impl Change {
     fn of_ab_test(verdict: &Explained) -> Option<Self> {
-        let judgement = &ab_summary::worst(verdict.context.suite.as_ref()?)?
-            .result
-            .judgement;
+        let judgement = &ab_summary::worst(verdict.suite.as_ref()?)?.result.judgement;
         let findings = TELLING.iter().filter_map(|metric| {
             judgement
                 .candidate
@@ -147,7 +144,6 @@ impl Change {
 
     fn of_baseline(verdict: &Explained) -> Option<Self> {
         let changes = verdict
-            .figures
             .exact
             .iter()
             .filter(|gate| gate.baseline > 0.0)
@@ -192,26 +188,21 @@ impl TestResult {
     }
 
     pub fn of_gate(verdict: &Explained) -> Self {
-        let figures = &verdict.figures;
-        let (ending, is_of_ab_test) = (verdict.verdict.ending, verdict.verdict.rests_on_ab_test);
-        let first_line = match figures.outcome {
-            Outcome::Complete => figures.first_line(&verdict.context),
+        let (ending, is_of_ab_test) = (verdict.decided.ending, verdict.decided.rests_on_ab_test);
+        let first_line = match verdict.outcome {
+            Outcome::Complete => verdict.first_line(),
             _ => None,
         };
         Self {
             change: Change::of_ab_test(verdict).or_else(|| Change::of_baseline(verdict)),
-            has_unjudged_speed: verdict
-                .context
-                .suite
-                .as_ref()
-                .is_some_and(ab_summary::has_excused),
-            warnings: verdict.context.told_warnings.clone(),
+            has_unjudged_speed: verdict.suite.as_ref().is_some_and(ab_summary::has_excused),
+            warnings: verdict.told_warnings.clone(),
             has_hard_failure: ending == Ending::Failed && !is_of_ab_test,
             is_suspect: matches!(ending, Ending::Failed | Ending::CannotTell) && is_of_ab_test,
             ..Self::new(
-                &figures.workload,
+                &verdict.workload,
                 ending,
-                &first_line.unwrap_or_else(|| figures.sentence()),
+                &first_line.unwrap_or_else(|| verdict.sentence()),
             )
         }
     }

@@ -7,7 +7,7 @@ use super::estimate::{estimate, of_medians};
 use super::judgement::{Finding, decide};
 use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
-use crate::gate::ab_decision::Verdict;
+use crate::gate::ab::Verdict;
 
 /// The least tolerance for the median latency of a command.
 const LATENCY_MIN: Amount = Amount::Relative(0.1);

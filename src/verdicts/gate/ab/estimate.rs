@@ -3,7 +3,7 @@
 use super::metric::AbMetric;
 use super::sample::{Latencies, Sample};
 use super::stalls;
-use crate::gate::ab_decision::PAIRS_A_LAUNCH;
+use crate::gate::ab::PAIRS_A_LAUNCH;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::stats::student_t;
 

@@ -10,7 +10,7 @@ use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
 use super::stalls;
 use crate::difference::{self, Difference, Evidence, Probabilities};
-use crate::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
+use crate::gate::ab::{ALPHA, Fitness, Verdict};
 use crate::verdict::Passage;
 use cachebench_model::plan::Better;
 
@@ -375,73 +375,13 @@ impl Judgement {
 }
 
 impl Verdict {
-    /// Results and programs know only these four verdicts on a metric of an A/B test.
+    /// Results have only these four verdicts on a metric of an A/B test.
     pub(super) fn of(difference: Difference) -> Self {
         match Passage::of(difference) {
             Passage::Failed => Self::Worse,
             Passage::CannotTell => Self::CannotTell,
             Passage::Passed if difference == Difference::Better => Self::Better,
             Passage::Passed => Self::Same,
-        }
-    }
-}
-
-impl From<&Compared> for Finding {
-    fn from(one: &Compared) -> Self {
-        Self {
-            metric: one.metric.into(),
-            values: None,
-            change: one.change,
-            interval: Some([one.low, one.high]),
-            level: one.level,
-            tolerance: Amount::Relative(one.floor),
-            verdict: one.verdict,
-            smallest_shown: one.smallest_shown,
-        }
-    }
-}
-
-impl From<&Decision> for Judgement {
-    fn from(decision: &Decision) -> Self {
-        Self {
-            pairs: decision.pairs,
-            candidate: decision.candidate.iter().map(Finding::from).collect(),
-            again: decision.again.iter().map(Finding::from).collect(),
-            fitness: decision.fitness,
-            unfit: decision.unfit.iter().map(|one| (*one).into()).collect(),
-            missing: Vec::new(),
-            commands: Vec::new(),
-            not_judged: Vec::new(),
-        }
-    }
-}
-
-impl From<&Judgement> for Decision {
-    /// Leaves out the metrics that a decision cannot name.
-    fn from(judgement: &Judgement) -> Self {
-        let compared = |one: &Finding| {
-            let [low, high] = one.interval.unwrap_or([one.change; 2]);
-            Some(Compared {
-                metric: one.metric.public()?,
-                change: one.change,
-                low,
-                high,
-                level: one.level,
-                floor: one.floor(),
-                verdict: one.verdict,
-                smallest_shown: one.smallest_shown,
-            })
-        };
-        Self {
-            pairs: judgement.pairs,
-            candidate: judgement.candidate.iter().filter_map(compared).collect(),
-            again: judgement.again.iter().filter_map(compared).collect(),
-            fitness: judgement.fitness,
-            unfit: judgement
-                .unfit
-                .iter()
-                .filter_map(|one| one.public())
-                .collect(),
         }
     }
 }

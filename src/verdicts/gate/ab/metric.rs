@@ -3,7 +3,6 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::gate::ab_decision::Metric;
 use cachebench_model::plan::metric::{Definition, PhaseMeasure, RunMeasure};
 use cachebench_workload::tolerance::Allowance;
 pub use cachebench_workload::tolerance::Amount;
@@ -65,11 +64,6 @@ impl AbMetric {
     pub fn title(self) -> &'static str {
         self.row().1
     }
-
-    /// The same metric in the exhaustive public enum, if that has it.
-    pub(crate) fn public(self) -> Option<Metric> {
-        Metric::ALL.into_iter().find(|one| Self::from(*one) == self)
-    }
 }
 
 impl AbMetric {
@@ -128,19 +122,6 @@ impl AbMetric {
     /// Whether the metric includes the time in which client or server wait for a core.
     pub fn is_wall_time(&self) -> bool {
         matches!(self, Self::Throughput | Self::Mean | Self::P50 | Self::P99)
-    }
-}
-
-impl From<Metric> for AbMetric {
-    fn from(metric: Metric) -> Self {
-        match metric {
-            Metric::HitRatio => Self::HitRatio,
-            Metric::Throughput => Self::Throughput,
-            Metric::Mean => Self::Mean,
-            Metric::P50 => Self::P50,
-            Metric::P99 => Self::P99,
-            Metric::Memory => Self::Memory,
-        }
     }
 }
 

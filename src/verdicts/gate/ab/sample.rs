@@ -5,17 +5,40 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::metric::AbMetric;
-use crate::gate::ab_decision::{Figures, Pair};
 
 /// Lower hit ratios are raised to this value before two servers are compared, because a ratio to zero is undefined.
 pub(super) const HIT_RATIO_MIN: f64 = 1e-4;
 
-/// The measurements of one server over a short period, beyond those in the list of pairs.
+/// The speed, the memory and the replies of one server over a short period.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
+pub struct Figures {
+    /// Replies per second during the time slices in which this server got load.
+    pub throughput: f64,
+    /// Mean latency in seconds.
+    pub mean_s: f64,
+    /// Median latency in seconds.
+    pub p50_s: f64,
+    /// 99th percentile of latency in seconds.
+    pub p99_s: f64,
+    /// Memory used by the server at the end of the period in bytes, if the server reports it. With an external server, what a
+    /// server held beyond its startup memory before the test is subtracted.
+    pub used_memory_bytes: Option<u64>,
+    /// Share of reads that found their key; absent if nothing was read.
+    pub hit_ratio: Option<f64>,
+    /// Number of replies that the server sent in this period.
+    pub requests: u64,
+    /// Number of error replies.
+    pub errors: u64,
+    /// Number of values that differ from what was written, if the workload verifies values.
+    pub damaged_values: u64,
+}
+
+/// The measurements of one server over a short period, in which all servers of the A/B test are measured.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "AbSample")]
 pub struct Sample {
-    #[serde(skip)]
-    pub(crate) figures: Figures,
+    #[serde(flatten)]
+    pub figures: Figures,
     /// Number of hits and misses.
     pub(crate) reads: u64,
     /// CPU time of the server in seconds, if it is known.
@@ -162,26 +185,6 @@ impl From<Figures> for Sample {
             latencies: Latencies::default(),
             resident_bytes: None,
             commands: Vec::new(),
-        }
-    }
-}
-
-impl From<&Pair> for Samples {
-    fn from(pair: &Pair) -> Self {
-        Self {
-            baseline: pair.baseline.into(),
-            again: pair.again.map(Sample::from),
-            candidate: pair.candidate.into(),
-        }
-    }
-}
-
-impl From<&Samples> for Pair {
-    fn from(samples: &Samples) -> Self {
-        Self {
-            baseline: samples.baseline.figures,
-            again: samples.again.as_ref().map(|again| again.figures),
-            candidate: samples.candidate.figures,
         }
     }
 }

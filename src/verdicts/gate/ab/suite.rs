@@ -40,7 +40,7 @@ pub struct Untimed {
 impl AbSuite {
     pub fn of(result: AbResult) -> Self {
         let test = TimedTest {
-            name: result.contested.phase.clone(),
+            name: result.phase.clone(),
             result,
             wrong_nils: None,
             has_fewer_clients: false,
@@ -59,11 +59,11 @@ impl AbSuite {
             .filter(|test| !test.result.samples.is_empty())
     }
 
-    /// The last test of the first variant. Scripts find it in the fields and under the names of a gate with a single test.
+    /// The last test of the first variant. Its checks have the same names as in a gate with a single test.
     pub fn primary(&self) -> Option<&TimedTest> {
-        let variant = &self.tests.first()?.result.contested.variant;
+        let variant = &self.tests.first()?.result.variant;
         self.tests
             .iter()
-            .rfind(|test| test.result.contested.variant == *variant)
+            .rfind(|test| test.result.variant == *variant)
     }
 }

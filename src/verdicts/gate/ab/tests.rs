@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 
 use super::{AbMetric, Amount, Finding, Judgement, Latencies, Rules, Sample, Samples, judge};
-use crate::gate::ab_decision::{Figures, LOOKS, Verdict};
+use crate::gate::ab::{Figures, LOOKS, Verdict};
 use cachebench_traffic::Stream;
 
 /// A server that answers one client. `latencies` has times in microseconds, each with its number of requests.

@@ -6,7 +6,7 @@ use super::wrong_nils::{self, WrongNils};
 use crate::difference::Evidence;
 use crate::difference::chance::{ERRORS_BETWEEN_RUNS, LEVEL};
 use crate::difference::runs::{Measured, SEEDS_MIN};
-use crate::gate::ab_decision::Verdict;
+use crate::gate::ab::Verdict;
 use crate::gate::exact::{self, FigureGate};
 use crate::gate::figures::{self, Figure};
 use crate::gate::limits::{Stance, stance};
