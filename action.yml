@@ -25,7 +25,7 @@ inputs:
     description: What a pull request gets if there is no baseline and none can be recorded, `fail` or `warn`
     default: fail
   version:
-    description: The release to use, such as 0.1.0; by default, the tag of this action, which must then be that of a release
+    description: The release to use, such as 0.2.0; by default, the tag of this action, which must then be that of a release
     default: ""
 
 # The scripts must also work with Bash 3.2 and the BSD tools of macOS.
@@ -52,7 +52,7 @@ runs:
         url=$GITHUB_SERVER_URL/$REPOSITORY/releases/download/v$version
         cd "$RUNNER_TEMP"
         curl --fail --silent --show-error --location --remote-name-all "$url/$archive" "$url/SHA256SUMS" || {
-            echo "::error::The release '$version' could not be downloaded. Set the input 'version' of this action to a release, such as 0.1.0."
+            echo "::error::The release '$version' could not be downloaded. Set the input 'version' of this action to a release, such as 0.2.0."
             exit 1
         }
         grep -F " $archive" SHA256SUMS | "${check[@]}" -c -

@@ -1,4 +1,4 @@
-# Publishes the packages and the container images of a tag such as v0.1.0, with their checksums.
+# Publishes the packages and the container images of a tag such as v0.2.0, with their checksums.
 name: release
 on:
   push:

@@ -1,5 +1,5 @@
 # Checks the hit ratio and the speed of a cache in each merge request. Set the CI variable CACHEBENCH_URL to the URL of a release
-# archive, such as cachebench-0.1.0-x86_64-linux.tar.gz. Commit the workload of docs/gates.md as bench/cache.yaml, and the results of a
+# archive, such as cachebench-0.2.0-x86_64-linux.tar.gz. Commit the workload of docs/gates.md as bench/cache.yaml, and the results of a
 # good run in bench/baseline:
 #
 #   cachebench run bench/cache.yaml --out bench/baseline
