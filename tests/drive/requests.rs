@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::Event;
 use cachebench_simulator::{CacheSize, Policy, simulate, variants};
-use cachebench_stored::recording::StoredRecording;
 use cachebench_workload as workload;
 use redis::Commands as _;
 use serde_json::Value;
@@ -434,6 +433,14 @@ fn values_change_with_each_write_or_come_from_a_file() {
         from(b"a\r\n\xff b\n\n#c\n", ""),
         [&b"a"[..], b"\xff b", b"#c", b"a"]
     );
+    assert_eq!(
+        from(b"\xff\xfea\0\r\0\n\0\xfc\0", ""),
+        ["a", "ü", "a", "ü"].map(str::as_bytes)
+    );
+    assert_eq!(
+        from(b"sep=;\nid;body\n1;a,b\n", ", column: body"),
+        [b"a,b"; 4]
+    );
     assert_eq!(from(b"a\n\0b\n", ", split: none"), [b"a\n\0b\n"; 4]);
     assert_eq!(
         from(b"id,body\n1,\"x,\n\"\"y\"\n2, z\n", ", column: body"),
@@ -465,7 +472,7 @@ phases: [ read: {}, mix: { operations: { get: 1, mget: 1 }, keys: zipfian, count
 expect: [read.hits == 31, read.distinct == 31, read.errors == 0, mix.misses == 0]",
     );
     assert!(
-        !serde_json::to_string(&StoredRecording::from(&found))
+        !serde_json::to_string(&found)
             .expect("JSON")
             .contains("user:17")
     );
