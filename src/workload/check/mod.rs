@@ -67,7 +67,6 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let of_cluster = || events::events(workload, (&target, &servers), &variants, &phases, cx);
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
-    let (own_servers, clean_up) = ownership(&target, &servers, workload);
     let mut plan = Plan {
         events: application.as_ref().map_or_else(of_cluster, |_| Vec::new()),
         question: workload.question.value(),
@@ -94,7 +93,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         expect: Vec::new(),
         stop_if: Vec::new(),
         rate_source: RateSource::Assumed,
-        servers: own_servers,
+        servers: Servers::Plain,
         spawn_command: driven.spawn_command,
         allows_evict: false,
         allows_overwrite: false,
@@ -102,7 +101,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         allows_modules: false,
         is_on_replica: false,
         chosen_prefix: workload.key_prefix.value(),
-        clean_up,
+        clean_up: CleanUp::Always,
         scaling: None,
         key_traffic: None,
         existing_keys: None,
@@ -126,15 +125,6 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     plan
 }
 
-/// The servers that cachebench starts itself, and when it deletes its keys.
-fn ownership(target: &plan::Target, servers: &Servers, workload: &Workload) -> (Servers, CleanUp) {
-    if target.is_external() {
-        (Servers::Plain, workload.clean_up.value())
-    } else {
-        (servers.clone(), CleanUp::Always)
-    }
-}
-
 /// Adds the settings whose checks need the rest of the plan.
 fn complete(
     plan: &mut Plan,
@@ -142,6 +132,11 @@ fn complete(
     workload: &Workload,
     cx: &Context<'_>,
 ) {
+    if plan.target.is_external() {
+        plan.clean_up = workload.clean_up.value();
+    } else {
+        plan.servers = servers.clone();
+    }
     target::set_policy(plan, workload, cx);
     key_ttl::check(plan, workload, cx);
     deployment::check(plan, servers, workload, cx);
