@@ -10,12 +10,13 @@ mod times;
 mod title;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::BufRead;
+use std::io::{BufRead, BufReader};
 
 use super::saved::Saved;
 use cachebench_model::stats::format;
 use cachebench_sizing::monitoring::History;
 use cachebench_sizing::monitoring::series::{AllSeries, Kind, Metric, Name, Point};
+use cachebench_support::input::Utf8Only;
 use times::ExportTimes;
 pub use times::OutputTimes;
 use title::{Function, Nodes, Title};
@@ -74,10 +75,7 @@ impl Format {
         } else if has("MetricDataResults") {
             Some(Self::CloudWatch)
         } else {
-            begin
-                .lines()
-                .any(grafana::is_header)
-                .then_some(Self::Grafana)
+            grafana::find_headings(begin.as_bytes()).map(|_| Self::Grafana)
         }
     }
 }
@@ -123,6 +121,7 @@ impl Exports {
     }
 
     pub fn read(&mut self, format: Format, file: impl BufRead) -> Result<(), String> {
+        let file = BufReader::new(Utf8Only::new(file));
         match format {
             Format::Prometheus => prometheus::read(self, file),
             Format::CloudWatch => cloudwatch::read(self, file),
