@@ -201,6 +201,7 @@ const PRIVILEGES: &[Privilege] = &[
             "capture::rdb",
             "capture::watch::servers",
             "proxy",
+            "traffic::slot",
             "traces::execution",
             "traces::key_pattern::matching",
             "traces::reactions::uses",

@@ -1,5 +1,5 @@
 # Checks the hit ratio and the speed of a cache in each pull request. Set the repository variable CACHEBENCH_URL to the URL of a release
-# archive, such as cachebench-0.1.0-x86_64-linux.tar.gz. Commit the workload of docs/gates.md as bench/cache.yaml, and the results of a
+# archive, such as cachebench-0.2.0-x86_64-linux.tar.gz. Commit the workload of docs/gates.md as bench/cache.yaml, and the results of a
 # good run in bench/baseline:
 #
 #   cachebench run bench/cache.yaml --out bench/baseline
@@ -11,7 +11,7 @@ jobs:
   exact:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - name: Fetch cachebench
         run: |
           curl --fail --silent --show-error --location "${{ vars.CACHEBENCH_URL }}" --output cachebench.tar.gz
@@ -35,7 +35,7 @@ jobs:
   times:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - name: Fetch cachebench
