@@ -131,8 +131,9 @@ impl Experiment {
         let mut shop = self.today.open(server.connect());
         shop.serve(self.warm_up_s);
         thread::scope(|scope| {
-            let line =
-                format!("capture {url} --for {seconds}s --keys-per-second 100 --with-log --out keys.json");
+            let line = format!(
+                "capture {url} --for {seconds}s --keys-per-second 100 --with-log --out keys.json"
+            );
             let capture = scope.spawn(move || cachebench(folder, &line));
             while !capture.is_finished() {
                 shop.serve(0.1);
