@@ -316,7 +316,8 @@ fn syntax(path: &Path, text: &[u8], error: &serde_json::Error) -> ReadError {
             path,
             line,
             column,
-            detail,
+            // In another encoding, the parser's complaint would hide the cause.
+            detail: decode(text).err().map_or(detail, |error| error.to_string()),
         },
         Category::Data => ReadError::Damaged {
             path,
