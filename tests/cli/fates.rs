@@ -348,7 +348,8 @@ fn the_lookup_of_survivors_follows_the_last_sample_at_once() {
         &place,
         &format!("run workload.yaml --target {}", server.url()),
     );
-    let log: Vec<(u64, u64, u64, Vec<Vec<u8>>, String, String)> = server.ask("SLOWLOG GET -1");
+    type Entry = (u64, u64, u64, Vec<Vec<u8>>, String, String);
+    let log: Vec<Entry> = server.ask("SLOWLOG GET -1");
     let commands = log
         .iter()
         .rev()
