@@ -307,10 +307,14 @@ fn temporary_files_of_killed_processes_are_removed_and_no_others() {
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .collect();
     found.sort();
-    let mut expected: Vec<&str> = [".recording.json.2.part", "recording.json"]
-        .into_iter()
-        .chain(others)
-        .collect();
+    let mut expected: Vec<&str> = [
+        ".cachebench-files",
+        ".recording.json.2.part",
+        "recording.json",
+    ]
+    .into_iter()
+    .chain(others)
+    .collect();
     expected.sort_unstable();
     assert_eq!(found, expected);
 }

@@ -101,10 +101,7 @@ fn ycsb_property_files_are_the_workloads_that_ship() {
         let shipped = plan(&path, &std::fs::read_to_string(&path).unwrap(), None);
         // The plan has a note about the properties of scans, which are not supported.
         let notes = usize::from(name == "workloade");
-        assert_eq!(
-            (read.name.as_str(), read.ignored_settings.len()),
-            (name, notes)
-        );
+        assert_eq!((read.name.as_str(), read.warnings.len()), (name, notes));
         assert_eq!(
             (&read.phases, &read.values),
             (&shipped.phases, &shipped.values),
@@ -154,7 +151,7 @@ fn ycsb_properties_mean_what_they_do_in_ycsb() {
 #[test]
 fn problems_in_a_property_file_have_its_line() {
     let told = |text: &str| match load("workloadx", text, &Changes::default()) {
-        Ok(plan) => plan.ignored_settings.join("\n"),
+        Ok(plan) => plan.warnings.join("\n"),
         Err(problems) => problems.to_string(),
     };
     assert_eq!(
@@ -245,6 +242,7 @@ fn each_workload_runs_unchanged_on_a_spawned_server() {
                 nominal_rate: here.nominal_rate,
                 application: here.application.clone(),
                 variants: here.variants.clone(),
+                compared: here.compared.clone(),
                 rate_source: here.rate_source,
                 ignored_settings: here.ignored_settings.clone(),
                 warnings: here.warnings.clone(),

@@ -69,7 +69,7 @@ RECORDINGS_MAX command_line/trend.rs `trend` | recordings
 TRAFFIC_FACTOR_MAX sizing/error.rs `plan` | `--traffic`
 WORDS_MAX traces/trace/recorded/mod.rs `record` | words of a command
 COMMAND_BYTES_MAX traces/trace/recorded/mod.rs `record` | size of a command
-STORED_BYTES_MAX proxy/redact.rs `record` | size of a command without its values
+STORED_BYTES_MAX proxy/journal.rs `record` | size of a command without its values
 KEPT_BYTES_MAX proxy/commands.rs `record` | a command that arrives in pieces, without its words of more than 1 KiB
 WORD_BYTES_MAX proxy/commands.rs `record` | length of a name that is stored
 UNANSWERED_BYTES_MAX proxy/conversation.rs `record` | commands of a connection that wait for replies

@@ -65,8 +65,7 @@ pub(super) struct Arguments {
     /// logging stops early if it slows clients down or uses too much memory. The logs are saved next to --out
     #[arg(long, group = "log")]
     with_log: bool,
-    /// Store the real names of keys and fields in the logs, although they may contain login tokens. Values are never stored [default:
-    /// their IDs are hashed]
+    /// Log the real names of keys and fields, without hashing their IDs
     #[arg(long, requires = "log")]
     keep_names: bool,
     #[command(flatten)]

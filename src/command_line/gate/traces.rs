@@ -54,8 +54,8 @@ pub(super) fn verdict(
     }
     if now.has_unknown_words {
         terminal::warning(
-            "the traces are not hashed with the same secret, so a hashed word is shown as xxx, and patterns that differ only in such \
-             words of the same length count as one; record both with the same --hash-key-env, or name the words in --keep-words",
+            "the traces are not hashed with the same secret, so hashed words are shown as other letters, and patterns that differ only \
+             in such words can count as one; record both with the same --hash-key-env, or name the words in --keep-words",
         );
     }
     let name = key_patterns::name(subject);

@@ -268,7 +268,7 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
     );
     passed_signals::catch(!arguments.command.is_empty()).context("cannot handle signals")?;
     let (sender, notices) = channel();
-    let mut running = recorder
+    let running = recorder
         .start(&server, output, &settings, sender)
         .inspect_err(|_| undo())?;
     report::warn_about(&server, endpoint.as_ref(), &address);
@@ -285,7 +285,6 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
     if child.is_none() {
         report::begin(&address, endpoint.as_ref(), *arguments.length);
     }
-    let began = Instant::now();
     let report = |summary: Option<Summary>| {
         notices
             .try_iter()
@@ -305,36 +304,48 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
         report(running.finish(Some(exit_code)))?;
         return Ok(Ending::OfCommand(exit_code));
     }
+    record_application(running, arguments, &notices, report).map(Ending::Own)
+}
+
+/// Records a running application, and goes on forwarding. `report` gets the finished recording, and returns whether it is complete.
+fn record_application(
+    mut running: Running,
+    arguments: &Arguments,
+    notices: &Receiver<Notice>,
+    report: impl FnOnce(Option<Summary>) -> anyhow::Result<bool>,
+) -> anyhow::Result<Exit> {
+    let began = Instant::now();
     let is_over = || {
         arguments
             .length
             .is_some_and(|length| began.elapsed() >= length)
     };
-    wait_until(is_over, &notices);
+    wait_until(|| is_over() || passed_signals::has_arrived(), notices);
     let is_interrupted = passed_signals::has_arrived() && arguments.length.is_some();
     let unused = began.elapsed().max(UNUSED_MIN);
     // Ctrl-C is the usual way to end a recording, whereas a script or the system that sends a signal expects the process to end.
     passed_signals::forget_interrupt_from_terminal();
-    let is_complete = if passed_signals::has_arrived() {
+    let is_complete = if passed_signals::must_exit() {
         report(running.finish(None))?
     } else {
         let is_complete = report(running.end_recording())?;
-        forward(running, (unused, arguments.forward_for), &notices);
+        forward(running, unused, arguments.forward_for, notices);
         is_complete
     };
-    Ok(Ending::Own(if !is_complete {
+    Ok(if !is_complete {
         Exit::CouldNot
     } else if is_interrupted {
         Exit::Interrupted
     } else {
         Exit::Done
-    }))
+    })
 }
 
 /// Keeps the application connected after the recording, until it has not used the proxy for `unused`, or for the `longest` time.
 fn forward(
     running: Running,
-    (unused, longest): (Duration, Option<Duration>),
+    unused: Duration,
+    longest: Option<Duration>,
     notices: &Receiver<Notice>,
 ) {
     let began = Instant::now();
@@ -344,7 +355,7 @@ fn forward(
     };
     if !is_over() {
         report::forwarding(unused, longest);
-        wait_until(is_over, notices);
+        wait_until(|| is_over() || passed_signals::must_exit(), notices);
     }
     running.finish(None);
 }
@@ -435,9 +446,9 @@ fn wait_for_command(child: &mut Child, notices: &Receiver<Notice>) -> anyhow::Re
     }
 }
 
-/// Waits until a time `is_over`, or a signal asks the process to stop.
+/// Shows notices until a time `is_over`.
 fn wait_until(is_over: impl Fn() -> bool, notices: &Receiver<Notice>) {
-    while !is_over() && !passed_signals::has_arrived() {
+    while !is_over() {
         if passed_signals::take_suspension() {
             terminal::warning(
                 "the proxy is not suspended, because the application would wait for it; use another terminal, or end the recording with Ctrl-C",

@@ -60,7 +60,12 @@ pub(crate) fn has_arrived() -> bool {
     among(ARRIVED.load(Ordering::Relaxed)).next().is_some()
 }
 
-/// Makes [`has_arrived`] wait for a further signal, if Ctrl-C was the only one so far.
+/// Like [`has_arrived`], apart from SIGHUP. An application must not lose its proxy because a terminal was closed.
+pub(crate) fn must_exit() -> bool {
+    among(ARRIVED.load(Ordering::Relaxed)).any(|signal| signal != Signal::HUP)
+}
+
+/// Makes [`must_exit`] wait for a further signal, if Ctrl-C was the only one so far.
 pub(crate) fn forget_interrupt_from_terminal() {
     let interrupt = 1 << libc::SIGINT;
     if TO_PASS.load(Ordering::Relaxed) & interrupt == 0 {

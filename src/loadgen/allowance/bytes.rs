@@ -377,9 +377,13 @@ impl ByteCosts {
         let measured_bytes = large_bytes.saturating_add(self.measured.small_bytes(request));
         let guess = self.unknown_reply(command);
         let guessed_bytes = guess.bytes.saturating_mul(items);
+        let repeated_bytes = request.repeated_sample().saturating_mul(ELEMENT_BYTES);
         cost.reply(
-            guess.largest.max(large_bytes),
-            guessed_bytes.max(whole_bytes).max(measured_bytes),
+            guess.largest.max(large_bytes).max(repeated_bytes),
+            guessed_bytes
+                .max(whole_bytes)
+                .max(measured_bytes)
+                .max(repeated_bytes),
         );
         Question::Unknown {
             command,

@@ -146,6 +146,15 @@ impl<'a> Request<'a> {
         count.saturating_mul(if self.words.len() > 3 { 2 } else { 1 })
     }
 
+    /// Returns the number of elements that a sample has however small its collection is. A negative count repeats them.
+    pub(super) fn repeated_sample(&self) -> u64 {
+        if self.returns() == Some(Returns::Sample) && self.word(2).starts_with(b"-") {
+            self.sample()
+        } else {
+            0
+        }
+    }
+
     pub(super) fn change(&self) -> Change {
         let Some(command) = self.command else {
             return Change::Unknown;

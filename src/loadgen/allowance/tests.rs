@@ -4,7 +4,7 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use super::batch::{Batch, Client};
-use super::bytes::{ByteCosts, Observed};
+use super::bytes::{ByteCosts, Observed, Question};
 use super::ledger::{Debts, Ledger};
 use super::request::{Places, Request};
 use super::{Free, Reach, Shortage, SlabClass, Slabs, Stranding};
@@ -56,6 +56,33 @@ fn a_write_counts_until_figures_from_after_its_reply_have_come() {
     assert!(ledger.wants_renewal());
     renew(&mut ledger, bytes(650_000), Duration::ZERO);
     assert_eq!(admit(&mut ledger, &mut debts, &write, 3), 1);
+}
+
+#[test]
+fn a_missing_key_may_be_large_and_a_sample_may_repeat_its_members() {
+    let key = super::key_sizes::Key::of(b"page");
+    let admitted = |size: u64, read: &str| {
+        let (mut ledger, mut debts) = (Ledger::new(false), Debts::default());
+        renew(&mut ledger, bytes(8 << 20), Duration::ZERO);
+        let measured = Observed {
+            question: Question::Size(key),
+            bytes: size,
+        };
+        let small_reply = Observed {
+            question: Question::Unknown {
+                command: "get",
+                items: 1,
+                request: None,
+            },
+            bytes: 5,
+        };
+        ledger.settle(&mut debts, 0, &[measured]);
+        ledger.settle(&mut debts, 0, &[small_reply; 30]);
+        admit(&mut ledger, &mut debts, &encoded(&[read]), 100)
+    };
+    assert_eq!(admitted(1000, "GET page"), 100);
+    assert!((1..=8).contains(&admitted(0, "GET page")));
+    assert_eq!(admitted(1000, "SRANDMEMBER page -1000000"), 0);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod cluster_event;
 pub mod compared;
 mod comparison;
 mod cycle;
+mod defaults;
 mod deployment;
 mod deployment_url;
 pub mod elements;
@@ -58,6 +59,7 @@ pub use cluster_event::{ClusterAction, Event, Resize, SLOTS};
 pub use cluster_event::{ClusterNode, SlotMove};
 pub use comparison::Comparison;
 pub use cycle::{Cycle, SeparateKeys};
+use defaults::is_default;
 pub use deployment::{
     Deployment, Hashing, KeyHash, SENTINEL_DIRECTIVES, Sentinels, Servers, Sharding, Wire,
 };
@@ -98,11 +100,6 @@ pub use target::{Endpoint, Target};
 pub use target::{LRU_TICK, MEMORY_LIKE};
 pub use time_notation::TimeNotation;
 pub use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
-
-/// Files leave out the settings that most plans do not use.
-fn is_default<T: Default + PartialEq>(setting: &T) -> bool {
-    *setting == T::default()
-}
 
 impl Plan {
     /// Begins the warning of a plan with events whose writes cannot be read back.

@@ -1,7 +1,7 @@
 //! The server that a workload drives: embedded, started from a program, or at an address that the user gives.
 
+use super::defaults::is_default;
 use super::deployment::Deployment;
-use super::is_default;
 use std::fmt;
 use std::path::PathBuf;
 

@@ -752,6 +752,7 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
         let mut plain = with_counters(None, 0);
         let repetition = &mut plain.variants[0].repetitions[0];
         repetition.events.clear();
+        repetition.outages = None;
         (repetition.phases[1].applied, repetition.read_back) = (None, None);
         for (a, b, lacking) in [
             (with_counters(None, 0), plain.clone(), "B"),

@@ -110,12 +110,11 @@ fn every_format_lists_failed_checks() {
     assert_eq!(figures.sentence(), "6 of 49 checks failed.");
     let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
     for line in [
-        "FAILED ",
+        "FAILED noeviction: flood.errors == 0: 3,997, but must be == 0.",
         "6 of 49 checks failed.",
-        "evicted keys",
+        "evicted keys 3,960 4,260 +300 (+7.6%) ✗ worse",
         "✓ 35 more metrics are the same as in the baseline",
-        "throughput −16",
-        "worse",
+        "throughput 100k/s 83.4k/s −16.6% −17.3% to −16% 3% worse",
     ] {
         assert!(in_one_line(&plain).contains(line), "{line:?} in\n{plain}");
     }

@@ -10,6 +10,8 @@ use crate::trace::recorded::names::{is_hashed, word_length};
 const SEPARATORS: &[u8] = b":|{}";
 /// The first group of an IPv6 address names a registry. Patterns recognize the address by it.
 const IPV6_PREFIX_BYTES: usize = 4;
+/// Apart, each of these groups would be a small number.
+const CARD_NUMBER: &[u8] = b"0000:0000:0000:0000";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -42,6 +44,11 @@ pub(crate) fn spans(name: &[u8]) -> Vec<(Kind, Range<usize>)> {
             start += length;
             continue;
         }
+        if is_card_number(rest) {
+            spans.push((Kind::Id, start..start + CARD_NUMBER.len()));
+            start += CARD_NUMBER.len();
+            continue;
+        }
         let part = &rest[..rest.iter().take_while(|byte| is_hashed(**byte)).count()];
         let word = &part[..word_length(part).unwrap_or(0)];
         let is_scheme = rest[word.len()..].starts_with(b"://");
@@ -61,6 +68,13 @@ pub(crate) fn spans(name: &[u8]) -> Vec<(Kind, Range<usize>)> {
         }
     }
     spans
+}
+
+fn is_card_number(text: &[u8]) -> bool {
+    let zeroed = text
+        .iter()
+        .map(|byte| if byte.is_ascii_digit() { &b'0' } else { byte });
+    zeroed.take(CARD_NUMBER.len()).eq(CARD_NUMBER)
 }
 
 fn has_word(pattern: &str, word: &[u8]) -> bool {
@@ -91,6 +105,7 @@ mod tests {
     fn an_id_has_all_its_pieces_and_no_word_of_the_pattern() {
         for (name, expected) in [
             ("user12:cart", "Word user, Id 12, Word cart"),
+            ("c:4111:1111:1111:1111", "Word c, Id 4111:1111:1111:1111"),
             ("{u:7}:8", "Word u, Id 7, Id 8"),
             (
                 "card:4111-1111-1111-1111",

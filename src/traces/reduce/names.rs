@@ -204,7 +204,7 @@ mod tests {
             .join("-");
             let [a, b, c, ..] = random.to_le_bytes().map(|byte| 100 + byte % 150);
             for (form, secret) in [
-                ("sess:#", hex.clone()),
+                ("sess:#", hex),
                 ("zwolle:gadget:#:stock", (71_000_000 + number).to_string()),
                 ("{user:#}:cart", uuid),
                 ("rate:#", format!("203.{a}.{b}.{c}")),

@@ -7,6 +7,7 @@ use crate::trace::Trace;
 use crate::trace::recorded::Header;
 use crate::trace::recorded::names::{for_each_part, word_length};
 use cachebench_model::usage::vocabulary::is_ordinary;
+use cachebench_traffic::slot::crc16;
 
 #[derive(Debug, Default)]
 pub(super) enum SharedWords {
@@ -66,18 +67,29 @@ impl SharedWords {
         }
     }
 
-    /// The name from which the pattern of a key is found. Words that cannot be compared become `xxx`.
+    /// The name from which the pattern of a key is found. Words that cannot be compared become `xxx`, or a word for their checksum.
     pub(super) fn comparable<'a>(&self, name: &'a [u8]) -> Cow<'a, [u8]> {
-        if !matches!(self, Self::Only { .. }) {
+        let Self::Only {
+            has_ordinary_words, ..
+        } = self
+        else {
             return Cow::Borrowed(name);
-        }
+        };
         let mut name = name.to_vec();
         for_each_part(&mut name, |part| {
             // A hexadecimal identifier must remain one.
             let is_hex = part.iter().all(u8::is_ascii_hexdigit);
             let length = word_length(part).unwrap_or(0);
-            if !self.has(&String::from_utf8_lossy(&part[..length])) {
-                part[..length].fill(if is_hex { b'a' } else { b'x' });
+            let word = &mut part[..length];
+            if self.has(&String::from_utf8_lossy(word)) {
+                return;
+            }
+            if is_hex {
+                word.fill(b'a');
+            } else if *has_ordinary_words && has_checksum_of_word(word) {
+                spell_checksum(word);
+            } else {
+                word.fill(b'x');
             }
         });
         Cow::Owned(name)
@@ -97,5 +109,44 @@ impl SharedWords {
             } => words.contains(word) || *has_ordinary_words && is_ordinary(word.as_bytes()),
             Self::All | Self::Restored(_) => true,
         }
+    }
+}
+
+/// Whether the hash of a word has kept its checksum, which is then the same under every secret. A longer text, or one that changes its
+/// case, is rather a random ID.
+fn has_checksum_of_word(word: &[u8]) -> bool {
+    (4..16).contains(&word.len()) && word[1..].iter().all(u8::is_ascii_lowercase)
+}
+
+/// Replaces `word` by one of the same length that depends only on its checksum. It has vowels, so that patterns take it for a word.
+fn spell_checksum(word: &mut [u8]) {
+    const LETTERS: [&[u8]; 2] = [b"ghjklmnpqrstvwxz", b"aeiouy"];
+    let mut rest = usize::from(crc16(0, word));
+    for (letter, choices) in word.iter_mut().zip(LETTERS.iter().cycle()) {
+        *letter = choices[rest % choices.len()];
+        rest /= choices.len();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::reduce::{Hashing, KeyedHash, NameHasher};
+
+    #[test]
+    fn hashed_words_stay_apart_and_match_under_any_secret() {
+        let shared = SharedWords::Only {
+            words: BTreeSet::new(),
+            has_ordinary_words: true,
+        };
+        let seen = |word: &str, secret: &str, hashing| {
+            let mut name = word.as_bytes().to_vec();
+            NameHasher::new(KeyedHash::new(secret.as_bytes()), hashing).apply(&mut name);
+            shared.comparable(&name).into_owned()
+        };
+        let first = seen("unleash", "first", Hashing::Ids);
+        assert_eq!(seen("unleash", "second", Hashing::Ids), first);
+        assert_eq!(seen("unleash", "", Hashing::Nothing), first);
+        assert_ne!(seen("waffles", "first", Hashing::Ids), first);
     }
 }

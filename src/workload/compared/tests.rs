@@ -118,7 +118,7 @@ fn passwords_reach_their_targets_and_nothing_that_is_shown() {
         [password(0), password(1)],
         ["first-secret", "second-secret"]
     );
-    let shown = serde_json::to_string(&plan).unwrap() + &crate::describe(&plan);
+    let shown = serde_json::to_string(&plan.clone().masked()).unwrap() + &crate::describe(&plan);
     assert!(!shown.contains("secret"), "{shown}");
 }
 

@@ -96,15 +96,11 @@ expect: [ server.resident_memory > 10mb, server.fragmentation > 0.5 ]
     );
     assert!(!has_plot(&place));
     // Earlier releases have stored that of the shared process.
-    let file = place.out().join("recording.json");
-    let mut old = place.json("out/recording.json");
-    for sample in old["cells"][0]["repetitions"][0]["samples"]
-        .as_array_mut()
-        .unwrap()
-    {
-        sample["rss_bytes"] = 50_000_000.into();
-    }
-    std::fs::write(file, old.to_string()).unwrap();
+    let old = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/22f2b95/recordings/flood.json"
+    );
+    std::fs::copy(old, place.out().join("recording.json")).unwrap();
     std::fs::remove_file(place.out().join("report.html")).unwrap();
     place.must_end(0, "report out");
     assert!(!has_plot(&place));

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cachebench_sizing::sample::key_sample::KeySample;
+use cachebench_sizing::sample::capture::Capture;
 use serde_json::Value;
 
 use super::stored_files::must_have_the_values_of;
@@ -87,7 +87,7 @@ fn merged_results_have_the_requests_of_both_runs() {
 #[test]
 fn captures_with_a_watch_and_of_memcached_are_read_whole_and_planned_with() {
     for name in ["captures/watch.json", "captures/memcached.json"] {
-        let sample: KeySample = serde_json::from_value(pinned(name)).unwrap();
+        let sample: Capture = serde_json::from_value(pinned(name)).unwrap();
         must_have_the_values_of(&pinned(name), &serde_json::to_value(&sample).unwrap());
         let answer = output(
             0,

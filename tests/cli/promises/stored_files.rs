@@ -42,8 +42,9 @@ fn must_have_the_fields_of(old: &Value, new: &Value) {
 
 #[test]
 fn a_gate_passes_with_the_baseline_and_writes_the_same_result() {
-    let new =
-        output_of("gate flood.yaml --baseline recordings/flood.json --objective mix.hit_ratio>5%");
+    let new = output_of(
+        "gate flood.yaml --baseline recordings/flood.json --objective mix.hit_ratio>5% --objective mix.error_rate<20%",
+    );
     let old = fixture_json("gate.json");
     assert_eq!(new["verdict"], "passed");
     must_have_the_fields_of(&old, &new);

@@ -15,7 +15,9 @@ fn clients_go_on_after_the_trace_is_complete() {
     let shown = proxy.place.must_end(0, "record --show t.trace");
     assert_eq!(shown.stderr, "");
     ask(&mut client, "GET before", "1\r\n");
-    kill_process(Pid::from_child(&proxy.child), Signal::TSTP).unwrap();
+    for signal in [Signal::HUP, Signal::TSTP] {
+        kill_process(Pid::from_child(&proxy.child), signal).unwrap();
+    }
     proxy.wait_for("is not suspended");
     ask(&mut proxy.connect(), "GET after", "-1\r\n");
     assert_eq!(proxy.finish(), ["SET before 1 -> value"]);

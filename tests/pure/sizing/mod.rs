@@ -492,20 +492,20 @@ fn a_sample_without_todays_misses_is_no_answer() {
 
 #[test]
 fn keys_that_are_only_read_need_sizes() {
-    let answer = |read_bytes: u32| {
+    let answer = |read_bytes: u32, written_bytes: u32| {
         let mut log = Requests::default();
         for number in 0..20_000 {
             if number % 2 == 0 {
                 log.add(number.into(), Action::Read, number % 1000, read_bytes);
             } else {
-                log.add(number.into(), Action::Write, number % 1000, KEY_BYTES);
+                log.add(number.into(), Action::Write, number % 1000, written_bytes);
             }
         }
         plan(&log.source(), &request(1.0))
     };
-    let message = answer(0).unwrap_err().to_string();
-    assert!(message.starts_with("for 50% of its keys"), "{message}");
-    let mean_key_bytes = answer(15_000).unwrap().basis.mean_key_bytes;
+    let message = answer(0, 0).unwrap_err().to_string();
+    assert!(message.starts_with("for 100% of its keys"), "{message}");
+    let mean_key_bytes = answer(15_000, KEY_BYTES).unwrap().basis.mean_key_bytes;
     let expected = f64::midpoint(15_000.0, f64::from(KEY_BYTES));
     assert!((mean_key_bytes - expected).abs() < 1e-6, "{mean_key_bytes}");
 }
