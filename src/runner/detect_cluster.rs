@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::RunError;
+use super::error::RunError;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Endpoint, Operation, Plan, Target, TraceFormat};
 use cachebench_model::recording::records::PhaseRecord;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::RunError;
+use super::error::RunError;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{
     ExistingKeys, GeneratedValues, HistogramBucket, Plan, SizeDistribution, Values,

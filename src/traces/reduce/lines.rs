@@ -12,8 +12,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encod
 
 use super::layouts::Layouts;
 use super::{NameHasher, NameSample, Reducer, may_end_a_name};
+use crate::trace::monitor::single_line::{MonitorLine, append_quoted};
 use crate::trace::recorded::names::PatternWords;
-use crate::trace::{MonitorLine, append_quoted};
 use cachebench_model::command_table::argument_roles::Role;
 
 /// The bytes that memcached escapes in the name of a key.

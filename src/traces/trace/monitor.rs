@@ -4,7 +4,7 @@ mod clock;
 mod line;
 mod long_command;
 mod sampling;
-pub(super) mod single_line;
+pub(crate) mod single_line;
 pub(super) mod start;
 
 use std::ops::Range;
