@@ -79,6 +79,12 @@ fn unchanged_workloads_pass_with_the_baselines_of_each_release() {
     for (workload, baselines) in baselines {
         let folder = tempfile::tempdir().unwrap();
         run(&format!("run {workload} --out OUT"), folder.path()).must_be(0, &[]);
+        // This workload has refused writes, which fail every gate unless an objective allows them.
+        let objective = if workload.contains("22f2b95") {
+            "--objective mix.error_rate<20%"
+        } else {
+            ""
+        };
         // A gate of stored results is the harder case, because it cannot run further seeds that excuse a difference.
         for baseline in baselines {
             let Ending {
@@ -86,7 +92,10 @@ fn unchanged_workloads_pass_with_the_baselines_of_each_release() {
                 stdout,
                 stderr,
                 ..
-            } = run(&format!("gate OUT --baseline {baseline}"), folder.path());
+            } = run(
+                &format!("gate OUT --baseline {baseline} {objective}"),
+                folder.path(),
+            );
             assert_eq!(code, Some(0), "{baseline}\n{stdout}{stderr}");
             assert!(
                 !stdout.contains("could not be restored"),
