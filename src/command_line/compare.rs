@@ -25,7 +25,12 @@ pub(super) struct Arguments {
     #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
     /// Compare the results even if they differ in this respect
-    #[arg(long = "allow-different", value_name = "ASPECT", value_delimiter = ',')]
+    #[arg(
+        long = "allow-different",
+        alias = "allow",
+        value_name = "ASPECT",
+        value_delimiter = ','
+    )]
     allow: Vec<Allowed>,
     #[command(flatten)]
     out: Out,

@@ -129,7 +129,7 @@ fn every_format_lists_failed_checks() {
     );
     let row = page
         .lines()
-        .find(|row| row.starts_with("| ❌ throughput | −16"));
+        .find(|row| row.starts_with("| ❌ throughput | 100k/s | 83.4k/s | −16.6% |"));
     assert!(
         row.is_some_and(|row| row.ends_with("| **worse** |")),
         "{page}"
