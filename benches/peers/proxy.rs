@@ -59,6 +59,7 @@ fn start_proxies(haproxy: &Path, server: &Server, folder: &Path) -> [Proxy; 2] {
     let mut record = command(&on_core("0"), Path::new(env!("CARGO_BIN_EXE_cachebench")));
     record.args([
         "record",
+        "--keep-names",
         "--listen",
         &ours.to_string(),
         "--to",
