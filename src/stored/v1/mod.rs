@@ -1,7 +1,7 @@
 //! Turns `cachebench.recording/1` into version 2.
 //!
 //! The migration works on JSON and uses no type of the model, so a change of the model needs no change here. It leaves alone what it
-//! does not know, and the reader then reports that. Only [`derived`] uses the model, for what version 1 did not store.
+//! does not know, and the reader then reports that. Only [`derived`] and `labels` use the model, for what version 1 did not store.
 
 mod compared;
 pub(crate) mod derived;
