@@ -61,7 +61,7 @@ impl Journal {
         }
     }
 
-    /// Appends what is stored of a command to `out`, or nothing if it is too large. Returns its line in the command table.
+    /// Appends a command to `out` as the trace stores it, or nothing if it is too large. Returns its entry in the table of known commands.
     #[inline]
     pub(super) fn encode(
         &mut self,

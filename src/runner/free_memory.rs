@@ -65,7 +65,7 @@ pub(super) fn check_variant(
     classes: &mut WrittenClasses,
     interrupt: &StopFlag,
 ) -> Result<(), TargetError> {
-    // The connections of memcached do not count against its limit.
+    // In memcached, connection buffers do not count against the memory limit, so connections evict nothing.
     let may_not_fit = may_store(plan) || !plan.is_on_memcached();
     let Some(endpoint) = protected(plan).filter(|_| may_not_fit) else {
         return Ok(());

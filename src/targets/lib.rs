@@ -608,7 +608,7 @@ impl RunningTarget {
             }
             Kind::External(..) => restore_config::has_changed(&self.access, MAXMEMORY),
         };
-        // The connections of memcached do not count against its limit.
+        // In memcached, connection buffers do not count against the memory limit, so connections evict nothing.
         if self.access.wire().is_memcached() {
             return Ok(true);
         }

@@ -10,7 +10,8 @@ use crate::tree::{Module, is_within, modules_of, read, root};
 /// A module and the modules that it may use.
 type Arrows = (&'static str, &'static [&'static str]);
 
-/// The borders within a crate, which Cargo does not enforce: its folder, a module, and the other modules that it may use.
+/// The allowed dependencies between modules of one crate, which Cargo does not check.
+/// Each entry has the crate's folder, a module, and the other modules that it may use.
 const BORDERS: &[(&str, Arrows)] = &[
     ("src/model", ("plan", &["command_table"])),
     ("src/model", ("stats", &["plan", "recording::records"])),

@@ -61,7 +61,7 @@ impl Table {
         let separator = layout::find_separator(text.as_bytes(), SEPARATORS, |rows, separator| {
             let first = rows.iter().find(|row| !is_remark(row.as_slice()))?;
             let is_separated = first.iter().skip(1).any(|cell| !cell.is_empty());
-            // Beside another separator, a comma is a decimal mark.
+            // If commas do not separate the columns, a comma in a number is a decimal comma, as in `0,5`.
             is_separated.then_some(separator != b',')
         });
         Self {

@@ -1,4 +1,4 @@
-//! The most memory that this process can get before it is ended, and whether it has asked for more.
+//! The memory limit of this process, from its container, its address space or the machine, and whether it has reached that limit.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

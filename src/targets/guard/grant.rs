@@ -118,7 +118,8 @@ impl First {
     }
 }
 
-/// Returns what the run may use of a node with this `info`, of which it has this `usage`. None if figures are missing.
+/// Returns how much memory the run may use on a node, given the reply to INFO and what the run already uses there.
+/// Returns `None` if the reply lacks the memory fields.
 pub(super) fn granted(info: &Info, first: First, demand: Demand, usage: Usage) -> Option<Free> {
     if let Some(slabs) = slabs::free(info) {
         return Some(Free::Slabs(granted_slabs(

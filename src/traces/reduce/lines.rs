@@ -95,7 +95,8 @@ pub struct StoredNames {
 }
 
 impl StoredNames {
-    /// Learns the words of the patterns in `logs`. Those of the `patterns` of a sample are added, so that the logs fit them.
+    /// Finds the words of key names that stay readable: those of the key patterns in `logs`, and those of the sampled `patterns`.
+    /// Without the latter, the hashed names in the logs would no longer match the patterns of the sample.
     pub fn learn<'a>(
         hasher: &NameHasher,
         logs: impl IntoIterator<Item = &'a LineReducer>,

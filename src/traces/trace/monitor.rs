@@ -329,8 +329,9 @@ fn command(
 /// Since 2001, the seconds of a time have ten digits.
 const WHOLE_TIME_MIN_S: u128 = 1_000_000_000;
 
-/// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. Returns `None` if its lines must
-/// be sorted instead. Unreadable text stays in the last part, whose reader reports the error. Adds the commands to `commands` and `days`.
+/// Splits `text` into the MONITOR logs that were joined with `cat`, or returns `None` if its lines must be sorted by time instead.
+/// Unreadable text stays in the last log, whose reader reports the error.
+/// It also counts the commands: their total in `commands`, and those of each day in `days`.
 pub(super) fn logs_in(
     text: Text,
     commands: &mut u64,

@@ -112,8 +112,8 @@ impl SharedWords {
     }
 }
 
-/// Whether the hash of a word has kept its checksum, which is then the same under every secret. A longer text, or one that changes its
-/// case, is rather a random ID.
+/// Whether `word` looks like a hashed word, whose CRC16 is that of the original and so the same in every recording.
+/// Text that is longer or in mixed case is more likely a random ID.
 fn has_checksum_of_word(word: &[u8]) -> bool {
     (4..16).contains(&word.len()) && word[1..].iter().all(u8::is_ascii_lowercase)
 }

@@ -19,9 +19,9 @@ pub enum OtherPassword {
         name: String,
         value: String,
     },
-    /// That of `--password-command`.
+    /// The password comes from `--password-command`.
     Command,
-    /// That of the workload's `password_env`, beside which a single word before the host is a user.
+    /// The password comes from the workload's `password_env`, so `name` in `redis://name@host` is a user name, not a password.
     InWorkload,
 }
 

@@ -1,4 +1,4 @@
-//! Tests that runs which only read cost other applications no more keys than the manual says. The server counts its evictions itself.
+//! Tests that a read-only run evicts no more keys of other applications than the manual allows, by the server's own count of evictions.
 
 use super::servers::{MIB, Shared};
 use crate::common::Kind;

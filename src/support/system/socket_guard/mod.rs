@@ -26,7 +26,8 @@ use crate::threads::locked;
 /// The longest wait for the helper, which a crowded machine can delay.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A program that calls [`helper::run`] if it is started under [`helper::NAME`]. Without one, as in a library, sockets are not guarded.
+/// The executable to start as the helper process. It must call [`helper::run`] when its `argv[0]` is [`helper::NAME`].
+/// If this is not set, as in a library, no helper starts and the sockets are not guarded.
 pub static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
 
 static HELPER: Mutex<Option<HelperProcess>> = Mutex::new(None);
@@ -76,7 +77,7 @@ impl Drop for SocketGuard {
     }
 }
 
-/// The connection to a helper. It is never freed, because a signal handler can use it at any time.
+/// The Unix socket to the helper process. It is never freed, because a signal handler can use it at any time.
 #[derive(Debug)]
 struct Channel {
     stream: UnixStream,

@@ -89,7 +89,7 @@ impl Word<'_> {
         }
     }
 
-    /// Appends the bytes that a replay sends for the word.
+    /// Appends the bytes that a replay sends in place of this argument of a command.
     #[inline]
     pub(crate) fn append_stand_in(self, out: &mut Vec<u8>) {
         let start = out.len();
