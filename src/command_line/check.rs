@@ -10,6 +10,7 @@ use super::exit_code::{self, Exit};
 use super::options::objective_args::ObjectiveArgs;
 use super::options::output_format::Format;
 use super::run::{resources, runs, test_runs::reason_to_skip};
+use super::source::file_kind::Input;
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::terminal;
@@ -85,9 +86,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             .collect();
     }
     for (index, file) in files.iter().enumerate() {
-        let plan = arguments.changes.load_any(file);
-        let is_trace = matches!(plan, Ok((_, true)));
-        let loaded = plan.and_then(|(mut plan, _)| {
+        let plan = arguments.changes.load(file);
+        let is_trace = matches!(arguments.changes.input(file), Input::Log | Input::Trace);
+        let loaded = plan.and_then(|mut plan| {
             arguments.goals.add_to(&mut plan)?;
             with_traces(plan, arguments.changes.traces())
         });

@@ -6,9 +6,8 @@ use super::exit_code::Exit;
 use super::options::output_format::ReportFormat;
 use super::options::png_args::PngArgs;
 use super::options::shared::Out;
-use super::report::output;
+use super::publish::{Output, Written, publish};
 use super::run::runs;
-use cachebench_files::write::path_texts;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::comparison;
 use cachebench_report::comparison::ComparisonFigures;
@@ -87,12 +86,16 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         &figures,
         &folder,
         arguments.png.wanted(),
-    )?;
-    figures.files = path_texts(&files);
-    let written = output::describe_files(&folder, &files);
-    let report = figures.describe(&commits, &[]);
-    arguments.format.print(&figures, &report, Some(written))?;
-    Ok(Exit::Done)
+    );
+    let written = Written::new(&folder, files);
+    figures.files = written.paths();
+    let output = Output {
+        json: &figures,
+        document: &figures.describe(&commits, &[]),
+        written,
+        exit: Exit::Done,
+    };
+    publish(arguments.format.into(), output)
 }
 
 /// Adds a warning to the recording of an incomplete run, because a smaller load looks like a slower server.

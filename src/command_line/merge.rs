@@ -9,7 +9,7 @@ use super::exit_code::{self, Exit};
 use super::gate::CiFiles;
 use super::options::shared::Out;
 use super::report::key_patterns::NameArgs;
-use super::report::output::Output;
+use super::report::output::OutputArgs;
 use super::run::{runs, test_runs};
 use super::terminal;
 use cachebench_files::write::{RECORDING_FILE, WriteError, write_file};
@@ -37,7 +37,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     out: Out,
     #[command(flatten)]
-    output: Output,
+    output: OutputArgs,
     #[command(flatten)]
     names: NameArgs,
     #[command(flatten)]
@@ -166,15 +166,16 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     whole.expectations = expectations::verdicts(&whole.plan, &whole.variants);
     let folder = runs::folder(arguments.out.as_deref(), &whole.plan.name);
     let common = provenances.into_iter().reduce(|all, one| all.common(&one));
-    runs::save_and_report(
+    let saved = runs::save_all(
         &whole,
-        &Traces::default(),
         &common.unwrap_or_default(),
         &folder,
-        &arguments.output,
+        &Traces::default(),
         arguments.names,
+        arguments.output.png.wanted(),
         false,
-    )
+    );
+    saved.publish(arguments.output.format)
 }
 
 /// Returns all recordings that the given ones consist of, or an error text if one is repeated. Each has its name.

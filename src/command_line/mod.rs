@@ -21,6 +21,7 @@ mod one_line;
 mod options;
 mod plan;
 mod program_name;
+mod publish;
 mod record;
 mod redis_cli;
 mod report;
@@ -203,7 +204,7 @@ fn dispatch(command: Command) -> anyhow::Result<Exit> {
         Command::Merge(arguments) => merge::run(&arguments),
         Command::Trend(arguments) => trend::run(&arguments),
         Command::Export(arguments) => export::run(&arguments),
-        Command::Simulate(arguments) => simulate::run(&arguments.with_guessed_capacity()),
+        Command::Simulate(arguments) => simulate::run(arguments),
         Command::Record(arguments) => record::run(&arguments),
         Command::Capture(arguments) => capture::run(&arguments),
         Command::Plan(arguments) => plan::run(&arguments),

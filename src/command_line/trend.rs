@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::options::output_format::ReportFormat;
 use super::options::png_args::PngArgs;
 use super::options::shared::{Metrics, Out, Variants};
+use super::publish::{Output, Written, publish};
 use super::{exit_code::Exit, terminal};
 use cachebench_files::write::{RECORDING_FILE, path_texts};
 use cachebench_model::recording::provenance::Provenance;
@@ -76,19 +77,24 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .out
         .clone()
         .unwrap_or_else(|| arguments.folder.join("trend.svg"));
-    let written = write_history(&history, &file, arguments.png.wanted())?;
-    if written.is_empty() {
+    let files = write_history(&history, &file, arguments.png.wanted());
+    if files.as_ref().is_ok_and(Vec::is_empty) {
         arguments
             .png
             .ignore("a plot needs at least two measurements");
     }
-    let figures = &mut history.figures;
-    figures.files = path_texts(&written);
-    let written = (!written.is_empty()).then(|| format!("Written to {}", figures.files.join(", ")));
-    arguments
-        .format
-        .print(&history, &describe(&history, None), written)?;
-    Ok(Exit::Done)
+    let folder = file
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty());
+    let written = Written::new(folder.unwrap_or(Path::new(".")), files);
+    history.figures.files = written.paths();
+    let output = Output {
+        json: &history,
+        document: &describe(&history, None),
+        written,
+        exit: Exit::Done,
+    };
+    publish(arguments.format.into(), output)
 }
 
 fn variant(asked: Option<&str>, newest: &Recording) -> anyhow::Result<usize> {

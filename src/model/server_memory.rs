@@ -44,7 +44,7 @@ pub enum ServerMemory {
 pub struct ServerVersion(Option<Model>);
 
 impl ServerVersion {
-    /// The server of a plan if neither the user nor a sample names one.
+    /// The server whose memory counts if neither the user nor a sample names one.
     pub const USUAL: Self = Self(Some(Model::Redis82));
 
     pub fn named(name: &str) -> Option<Self> {
@@ -200,7 +200,8 @@ impl ServerMemory {
 
     /// Returns the server with this name.
     pub fn named(name: &str) -> Option<Self> {
-        let is_embedded = name == Self::Embedded.name();
+        // The directive `memory-like` of the embedded server calls its own memory `none`.
+        let is_embedded = [Self::Embedded.name(), "none"].contains(&name);
         (Model::named(name).map(Self::of_model)).or(is_embedded.then_some(Self::Embedded))
     }
 

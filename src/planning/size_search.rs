@@ -29,17 +29,11 @@ pub struct Method {
     pub server: Option<ServerMemory>,
     /// Whether the user has asked for the steady state.
     pub is_steady: bool,
-    pub counts_living_keys: bool,
 }
 
 impl Method {
     pub fn caches<'a>(self, plan: &'a Plan, settings: &'a [CacheSetting]) -> steady::Caches<'a> {
-        steady::Caches {
-            plan,
-            settings,
-            server: self.server,
-            counts_living_keys: self.counts_living_keys,
-        }
+        steady::Caches::new(plan, settings, self.server)
     }
 }
 

@@ -3,14 +3,14 @@
 use crate::steady::{Caches, computed};
 use crate::zipf_share;
 use cachebench_model::limits;
-use cachebench_model::plan::{Capacity, KeyDistribution, Members, Plan};
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::plan::{Capacity, KeyDistribution, MEMORY_LIKE, Members, Plan};
+use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
 use cachebench_simulator::miniature::{EXACT, ROUGH};
 use cachebench_simulator::variants;
 use cachebench_support::input::BadInput;
 use cachebench_traffic::KeyNames;
-use cachebench_workload::{Changes, Edit, Resolved, Setting, unused};
+use cachebench_workload::{Changes, Edit, Resolved, Setting};
 
 /// The options give the key space its settings.
 pub const WORKLOAD: &str = "name: zipf
@@ -73,27 +73,26 @@ pub fn describe<E: From<BadInput>>(
             resolved = resolve(changes)?;
             assumptions.push(fitted_to(&resolved.plan, hit_ratio, bytes));
         }
-        Some(_) => unused::add(
-            &mut resolved.plan,
-            HIT_RATIO,
-            "--set gives the distribution; remove one of the two",
-        ),
+        Some(_) => return Err(given_twice(HIT_RATIO, "the distribution").into()),
         None => {}
     }
     if today.policy.is_some() && !resolved.has_default(Setting::Policy) {
-        unused::add(
-            &mut resolved.plan,
-            TODAYS_POLICY,
-            &unused::replaced_by("--set"),
-        );
+        return Err(given_twice(TODAYS_POLICY, "the policy").into());
     }
     assumptions.extend(popularity(&resolved.plan));
     let is_used =
         |setting| resolved.has_default(setting) && !(setting == Setting::Policy && has_policy);
     let used = defaults.iter().filter(|(_, setting, _)| is_used(*setting));
-    let used: Vec<String> = used
+    let mut used: Vec<String> = used
         .map(|(option, _, value)| format!("{option} {value}"))
         .collect();
+    let plan = &resolved.plan;
+    let names_server = plan
+        .all_directives()
+        .any(|directive| directive.name == MEMORY_LIKE);
+    if plan.target.is_embedded() && !names_server {
+        used.push(format!("--memory-like {}", ServerVersion::USUAL.name()));
+    }
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
     if !has_key_size {
         let keys = &resolved.plan.keys;
@@ -105,12 +104,17 @@ pub fn describe<E: From<BadInput>>(
     Ok((resolved, assumptions))
 }
 
+fn given_twice(option: &str, setting: &str) -> BadInput {
+    BadInput(format!(
+        "{option} and --set both give {setting}; remove one of the two"
+    ))
+}
+
 /// Each default with its option.
 fn defaults<'a>(
     policy_option: &'a str,
     policy: Option<&'a str>,
-) -> [(&'a str, Setting, &'a str); 6] {
-    let server = ServerVersion::USUAL.name();
+) -> [(&'a str, Setting, &'a str); 5] {
     [
         ("--zipf", Setting::Zipf, "0.9"),
         ("--values", Setting::Values, "1kb"),
@@ -119,9 +123,8 @@ fn defaults<'a>(
         (
             policy_option,
             Setting::Policy,
-            policy.unwrap_or("allkeys-lru"),
+            policy.unwrap_or(cachebench_workload::USUAL_POLICY),
         ),
-        ("--memory-like", Setting::MemoryLike, server),
     ]
 }
 
@@ -129,7 +132,7 @@ fn defaults<'a>(
 fn fit(plan: &Plan, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
     let mut plan = plan.clone();
     plan.variants.truncate(1);
-    let server = Some(ServerMemory::Embedded);
+    let server = Some(ServerVersion::USUAL.memory());
     let mut settings = variants::of_workload(&plan, server)?;
     let capacity = if bytes > 0 {
         Capacity::Bytes(bytes)

@@ -10,11 +10,9 @@ use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::gate::exact::is_simulated;
 
 const OF_THE_EMBEDDED_SERVER: &str = "These sizes are the embedded server's own, and Redis can need far more memory; \
-    `memory-like: redis-8.8` counts as Redis does.";
+    `--memory-like redis-8.8` counts as Redis does.";
 const OF_ITS_SPEED: &str =
     "That is the speed of cachebench's embedded server; `--target redis://HOST` measures yours.";
-const OF_A_SIMULATION: &str = "These sizes are the embedded server's own, and Redis can need far more memory; \
-    `--memory-like redis-8.8` counts as Redis does.";
 const OF_NAMES_AND_VALUES: &str = "These sizes count only names and values, and Redis needs more memory; \
     `--memory-like redis-8.8` counts as Redis does.";
 
@@ -23,7 +21,7 @@ pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
     let configuration = &recording.server.configuration;
     if is_simulated(recording) {
         return match configuration.get("server").map(String::as_str) {
-            Some(names) if names.contains("embedded") => Some(OF_A_SIMULATION),
+            Some(names) if names.contains("embedded") => Some(OF_THE_EMBEDDED_SERVER),
             Some(_) => None,
             None => has_limit_in_bytes(recording).then_some(OF_NAMES_AND_VALUES),
         };

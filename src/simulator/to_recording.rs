@@ -12,6 +12,7 @@ use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Speed};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
@@ -27,7 +28,7 @@ use cachebench_traffic::survival::score_with_expiry;
 use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
 use cachebench_verdicts::gate::expectations;
-use cachebench_workload::{directive, unused, warnings_without_server};
+use cachebench_workload::{directive, warnings_without_server};
 
 /// Creates the recording of `plan`, of which the caches have got the requests of `simulated`. `phases` holds for each phase the counts
 /// of all caches at its end.
@@ -154,7 +155,10 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
             .variants
             .iter()
             .filter_map(|variant| directive(plan, variant, MEMORY_LIKE));
-        let names: BTreeSet<&str> = like.filter(|name| *name != "none").collect();
+        let embedded = ServerMemory::Embedded.name();
+        let names: BTreeSet<&str> = like
+            .map(|name| if name == "none" { embedded } else { name })
+            .collect();
         let names = match names.is_empty() {
             true => server.name().to_owned(),
             false => Vec::from_iter(names).join(", "),
@@ -185,8 +189,6 @@ fn with_kind(text: String) -> Warning {
 
 fn about_workload(plan: &Plan) -> Vec<String> {
     let mut warnings = warnings_without_server(plan);
-    // Ignored options have been reported before the simulation.
-    warnings.retain(|text| !unused::warnings(plan).any(|told| told == text));
     // Only a run reads its writes back after a failover, so the warning that it cannot do so does not apply here.
     warnings.retain(|text| !text.starts_with(Plan::NO_READ_BACK));
     warnings.extend(Mode::Simulate.warnings(plan));

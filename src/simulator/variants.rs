@@ -26,9 +26,6 @@ use cachebench_workload::{POLICY, directive, nominal_rate};
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
 
-/// The policy of caches with other sizes than in the workload, if neither the user nor the workload gives any.
-const LRU: Policy = Policy::LRU;
-
 /// Returns the caches to simulate, and makes them the variants of `plan`. They are those that the workload describes, in which
 /// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are
 /// shares of the number of keys, unless the workload has expectations or asks how much memory it needs. `share` is the share of the
@@ -129,13 +126,19 @@ fn combine(
         "maxmemory" | "memory-limit" => !sizes.is_empty(),
         _ => false,
     };
+    // As in a workload, a size implies a policy that evicts. memcached has only one.
+    let implied = if plan.is_on_memcached() {
+        Policy::LRU
+    } else {
+        Policy::named(workload::USUAL_POLICY).map_err(SimulateError::Directive)?
+    };
     let mut chosen = Vec::new();
     for size in or_none(sizes) {
         for variant in &plan.variants {
             let mut kept = variant.clone();
             kept.directives.retain(|one| !is_replaced(one));
             let written = of_variant(plan, &kept, server)?;
-            let own = directive(plan, &kept, POLICY).map_or(LRU, |_| written.policy);
+            let own = directive(plan, &kept, POLICY).map_or(implied, |_| written.policy);
             for policy in or_none(policies) {
                 let setting = CacheSetting {
                     policy: policy.unwrap_or(own),
@@ -204,7 +207,7 @@ pub fn of_workload(
 }
 
 /// Returns the caches that the simulation in `recording` has had for the variants of `plan`, which is its plan or one of its own plans.
-/// Gives `plan` the rate that this release assumes for them.
+/// Gives `plan` the rate that this release assumes for them. Where no real server's memory was counted, that of `current` is.
 ///
 /// # Errors
 ///
@@ -212,13 +215,18 @@ pub fn of_workload(
 pub fn of_recording(
     plan: &mut Plan,
     recording: &Recording,
+    current: &Recording,
 ) -> Result<Vec<CacheSetting>, SimulateError> {
-    let names = recording
-        .server
-        .configuration
-        .get("server")
-        .filter(|_| !plan.is_on_memcached());
-    let server = names.and_then(|names| names.split(", ").find_map(ServerMemory::named));
+    let server_in = |recording: &Recording| {
+        let names = recording.server.configuration.get("server")?;
+        names.split(", ").find_map(ServerMemory::named)
+    };
+    let server = match server_in(recording) {
+        _ if plan.is_on_memcached() => None,
+        // Earlier releases counted in these ways by default.
+        None | Some(ServerMemory::Embedded) => server_in(current),
+        named => named,
+    };
     let limits = plan.variants.iter().map(|variant| {
         let record = recording
             .variants
@@ -302,8 +310,7 @@ pub(super) fn expire_cycle(
     share: f64,
 ) -> Option<Cycle> {
     let directive = |name: &str| directive(plan, variant, name);
-    let is_server =
-        setting.policy.is_of_redis() || server_of(plan, variant, setting.size.server()).is_some();
+    let is_server = setting.policy.is_of_redis() || setting.size.server().is_some();
     // Without a limit, the memory of expired keys is missed by no other key.
     (is_server && !memcached::is_memcached(plan, setting) && setting.size != CacheSize::Unlimited)
         .then(|| Cycle {
@@ -458,7 +465,15 @@ expect:
             "target: embedded-cluster\nkeys: 10\ncapacity: 40mb\ncompare: { masters: [6, 12] }\nphases: [ read ]",
         )
         .unwrap();
-        choose(&mut plan, &Traces::default(), None, &[LRU], &[], 1.0).unwrap();
+        choose(
+            &mut plan,
+            &Traces::default(),
+            None,
+            &[Policy::LRU],
+            &[],
+            1.0,
+        )
+        .unwrap();
         let variants = plan.variants.iter();
         let masters = Vec::from_iter(variants.map(|one| (one.label.as_str(), one.masters)));
         assert_eq!(masters, [("masters 6", Some(6)), ("masters 12", Some(12))]);
@@ -487,7 +502,7 @@ expect:
             let recording =
                 simulate(&plan, &Traces::default(), &settings, 1.0, Vec::new()).unwrap();
             assert_eq!(
-                of_recording(&mut recording.plan.clone(), &recording).unwrap(),
+                of_recording(&mut recording.plan.clone(), &recording, &recording).unwrap(),
                 settings
             );
         }
@@ -584,7 +599,11 @@ expect:
         let yaml = "keys: { count: 1000 }\nphases: [ read: { name: mix, count: 2000 } ]\n";
         let (settings, labels, _) = chosen(yaml, &[], &[]);
         assert_eq!((settings.len(), labels[0].as_str()), (7, "10 keys"));
-        assert!(settings.iter().all(|one| one.policy == LRU));
+        assert!(
+            settings
+                .iter()
+                .all(|one| one.policy.name() == "allkeys-lru")
+        );
         let (settings, ..) = chosen(
             &format!("{yaml}expect: [ mix.hit_ratio >= 0% ]\n"),
             &[],

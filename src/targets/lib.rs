@@ -112,6 +112,7 @@ use cachebench_model::plan::{
     Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Plan, Servers, Target,
 };
 use cachebench_model::recording::records::Server;
+use cachebench_model::server_memory::ServerVersion;
 use cachebench_support::system::{CpuQuota, ProcessTree};
 use cachebench_workload::permission::{GivenIn, leaves_server_as_it_is, refusal_message};
 pub use cpu_times::CpuTimes;
@@ -667,10 +668,14 @@ impl RunningTarget {
         interrupt: &StopFlag,
     ) -> Result<RunningTarget, TargetError> {
         let timeout = plan.timeouts.connect;
-        let roomy = room_for_clients(plan).chain(directives.iter().cloned());
+        // Nobody runs the embedded server in production, so it counts memory as a real one does, unless a later directive says otherwise.
+        let mut defaults: Vec<Directive> = room_for_clients(plan).collect();
+        if target.is_embedded() {
+            defaults.push(Directive::new(MEMORY_LIKE, ServerVersion::USUAL.name()));
+        }
         let directives = match target {
             Target::Endpoint(_) => directives.to_vec(),
-            _ => roomy.collect(),
+            _ => [&defaults, directives].concat(),
         };
         let directives = directives.as_slice();
         let (kind, mut access, mut control) = match target {

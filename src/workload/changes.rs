@@ -1,6 +1,6 @@
 //! What a command line says about a workload: its options as edits, and the server that it names.
 
-/// What an edit changes. Edits are applied in this order within their stage, and their lists are compared in this order.
+/// What an edit changes. Edits are applied in this order, and their lists are compared in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Setting {
     Capacity,
@@ -16,8 +16,6 @@ pub enum Setting {
     Zipf,
     Writes,
     Speed,
-    /// Any setting, by its path, as `--set` gives it.
-    Path,
     /// Targets to compare. A single one is [`Changes::target`].
     Targets,
     Clients,
@@ -27,8 +25,8 @@ pub enum Setting {
     Repeat,
     Seed,
     KeyPrefix,
-    /// Like [`Self::Path`], after all options.
-    LastPath,
+    /// Any setting, by its path, as `--set` gives it. It comes last, so it wins over the options.
+    Path,
 }
 
 /// One option of a command line.
@@ -37,12 +35,12 @@ pub struct Edit {
     /// What errors and warnings call it, such as `--policy` or `--set keys.count`.
     pub option: String,
     pub setting: Setting,
-    /// Texts in YAML; several are compared. There is none if the caller applies the option to the plan, as a simulation does with its sizes.
+    /// Texts in YAML; several are compared.
     pub values: Vec<String>,
     /// Empty unless the setting is given by its path.
     pub path: String,
-    /// Whether the user has not typed it, so that it gives way without a warning.
-    pub(super) is_default: bool,
+    /// Whether the user has not typed it, so that any other edit replaces it without a warning.
+    pub is_default: bool,
 }
 
 impl Edit {
@@ -64,69 +62,46 @@ impl Edit {
         }
     }
 
-    /// An edit after all options. An empty `value` removes an entry of `compare`.
+    /// An edit of the setting at `path`. An empty `value` removes the setting.
     pub fn at(option: &str, path: &str, value: &str) -> Self {
         Self {
             path: path.to_owned(),
-            ..Self::new(option, Setting::LastPath, vec![value.to_owned()])
+            ..Self::new(option, Setting::Path, vec![value.to_owned()])
         }
     }
 
     /// The edit for a `text` of the form `PATH=VALUE`. Without a path, applying it reports that.
-    pub fn set(option: &str, setting: Setting, text: &str) -> Self {
+    pub fn set(option: &str, text: &str) -> Self {
         let parts = text.split_once('=');
-        let edit = match parts.map(|(path, value)| (path.trim(), value.trim())) {
+        match parts.map(|(path, value)| (path.trim(), value.trim())) {
             Some((path, value)) if !path.is_empty() => {
                 Self::at(&format!("{option} {path}"), path, value)
             }
             _ => Self::at(&format!("{option} {text}"), "", ""),
-        };
-        Self { setting, ..edit }
+        }
     }
 
-    pub(super) fn has_path(&self) -> bool {
-        matches!(self.setting, Setting::Path | Setting::LastPath)
+    pub(super) fn is_removal(&self) -> bool {
+        !self.path.is_empty() && self.values == [""]
     }
-}
-
-/// Where the text of a workload comes from.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Origin {
-    /// A file of the user's, or an example.
-    #[default]
-    File,
-    /// cachebench has written it for a trace.
-    Trace,
-    /// cachebench has written it for `--keys`.
-    Keys,
-    /// cachebench has written it for the options of another tool, such as redis-benchmark.
-    Tool,
 }
 
 /// All that a command line says about a workload.
 #[derive(Debug, Clone, Default)]
 pub struct Changes {
-    pub origin: Origin,
     pub edits: Vec<Edit>,
     /// The server that receives the load, instead of the one in the file.
     /// It is no edit, because it can contain a password, and it gets settings from the target in the tree.
     pub target: Option<String>,
     /// The permissions on a server that is given as `target`, such as `flush`.
     pub allow: Vec<String>,
+    /// Whether the TLS settings of the workload's target are for every server, as the options of `bench` are.
+    pub shares_tls: bool,
     /// Whether the workload is only simulated. It then needs no permissions, because no server is contacted.
     pub is_simulated: bool,
 }
 
 impl Changes {
-    /// Leaves the options for `settings` to the caller, which applies them to the plan. They still replace those of `--set`.
-    pub fn defer(&mut self, settings: &[Setting]) {
-        let deferred = self
-            .edits
-            .iter_mut()
-            .filter(|edit| settings.contains(&edit.setting));
-        deferred.for_each(|edit| edit.values.clear());
-    }
-
     /// Puts an `edit` in the place of those for the same setting, without a warning.
     #[must_use]
     pub fn replacing(mut self, edit: Option<Edit>) -> Self {
@@ -138,7 +113,7 @@ impl Changes {
         self
     }
 
-    /// Removes the entry `name` from `compare` without a warning.
+    /// Removes the entry `name` from `compare`, if there is one.
     pub fn compare_no(&mut self, name: &str) {
         self.edits
             .push(Edit::at(name, &format!("compare.{name}"), ""));

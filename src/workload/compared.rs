@@ -6,7 +6,8 @@
 mod entry;
 
 use super::check::label_of_directive;
-use super::edits::places;
+use super::edits::places::{self, COMPARE};
+use super::edits::precedence::value_spans;
 use super::from_yaml::ProblemList;
 use super::paths;
 use super::quantity;
@@ -15,9 +16,7 @@ use cachebench_model::limits;
 use cachebench_model::plan::compared::{Dimension, Matrix, Position};
 use cachebench_model::plan::{Directive, Operation, Plan, Ttl};
 use entry::Entry;
-pub(super) use entry::{Combination, name_of_entry, target_in};
-
-const COMPARE: &str = "compare";
+pub(super) use entry::{Combination, name_of_entry};
 
 /// The entries of `compare` that need plans of their own.
 #[derive(Default)]
@@ -110,12 +109,6 @@ impl Compared {
         self.entries.iter().any(|one| one.name == name)
     }
 
-    /// The entry that gives a setting on this `path` its values.
-    pub(super) fn entry_for(&self, path: &[&str]) -> Option<&str> {
-        let mut names = self.entries.iter().map(|one| one.name.as_str());
-        names.find(|name| path.contains(&Dimension::setting(name)))
-    }
-
     /// An application ignores the `pipeline` of a phase, so a ranking of its values would show only noise.
     pub(super) fn refuse_for_application(&self, problems: &ProblemList) {
         let pipelines = self
@@ -128,7 +121,7 @@ impl Compared {
     }
 
     /// Whether `name` is one of the other entries, such as a directive, whose values the check gives to the variants.
-    pub(super) fn has_in_variants(&self, name: &str) -> bool {
+    fn has_in_variants(&self, name: &str) -> bool {
         !self.has(name) && self.dimensions.iter().any(|one| one.name == name)
     }
 
@@ -147,6 +140,7 @@ impl Compared {
         let mut combination = Combination {
             tree: tree.clone(),
             target: None,
+            has_later_values: false,
         };
         let mut chosen: Vec<_> = self.entries.iter().zip(self.values_of(index)).collect();
         // A target can bring a capacity, which a compared one replaces.
@@ -207,6 +201,26 @@ impl Compared {
             }
         }
     }
+}
+
+/// Whether later sources have fixed the setting `name` in all places of `tree` that the `values` of its entry would reach.
+pub(super) fn is_overridden(name: &str, values: &Node, tree: &Node) -> bool {
+    // The check of the workload reports the problems of the entry.
+    let problems = ProblemList::default();
+    let Some(entry) = Entry::read(name, values, &problems) else {
+        return false;
+    };
+    let mut combination = Combination {
+        tree: tree.clone(),
+        target: None,
+        has_later_values: false,
+    };
+    entry.write(entry.items.len() - 1, &mut combination, &problems);
+    let own = value_spans(values);
+    let is_written = value_spans(&combination.tree)
+        .iter()
+        .any(|span| own.contains(span));
+    combination.has_later_values && !is_written
 }
 
 /// The plan without the `values` of the workload if each key space has its own, and without the `ttl` of phases that only read.

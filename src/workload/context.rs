@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use super::csv_files::CsvFiles;
 use super::directives::DirectiveSupport;
-use super::given::Given;
 use super::problem::{ProblemList, Span};
 use super::syntax::{Permission, Workload};
 use cachebench_model::plan;
@@ -15,8 +14,6 @@ pub(super) struct Context<'a> {
     pub(super) problems: &'a ProblemList,
     /// Warnings about settings that the run ignores or completes.
     pub(super) warnings: RefCell<Vec<String>>,
-    /// The values from the command line that have no effect, each with the reason. They become warnings.
-    pub(super) unused: ProblemList,
     /// The CSV files that the workload names.
     pub(super) files: &'a CsvFiles<'a>,
     /// The start of the workload file, where missing settings are reported.
@@ -25,13 +22,12 @@ pub(super) struct Context<'a> {
     pub(super) folder: PathBuf,
     /// The default name of the workload, which is derived from its file name.
     pub(super) name: String,
-    pub(super) origin: super::changes::Origin,
+    /// See [`Changes::shares_tls`](super::Changes::shares_tls).
+    pub(super) shares_tls: bool,
     /// Whether the workload is only simulated, and no server is contacted.
     pub(super) is_simulated: bool,
-    /// The number of clients from the command line, for a search that has no `clients` and no `pipeline`.
-    pub(super) clients: Option<u32>,
-    /// Whether the `ttl` of the phases comes from `compare`.
-    pub(super) compares_ttl: bool,
+    /// The entries of the file's `compare` that the command line has changed or removed.
+    pub(super) replaced_entries: &'a [String],
     /// Whether the embedded server gets the real clock by default, because other variants have it.
     pub(super) needs_real_clock: bool,
     /// The target from the command line, with the position of the option. It overrides the `target` of the workload
@@ -41,8 +37,9 @@ pub(super) struct Context<'a> {
     pub(super) protocol: Option<plan::Protocol>,
     /// The permissions from the command line, which apply to `target`.
     pub(super) permissions: Vec<Permission>,
-    /// The values from the command line. It is empty if `compare` has targets, since a value may be for one of the others.
-    pub(super) given: &'a [Given],
+    /// The settings of the target that the command line has given one by one. It is empty if `compare` has targets, since a value may
+    /// be for one of the others.
+    pub(super) given: &'a [(String, Span)],
     /// Asks the embedded server whether it accepts a directive.
     pub(super) try_directive: &'a DirectiveSupport<'a>,
 }
@@ -65,24 +62,18 @@ impl Context<'_> {
         self.warnings.borrow_mut().push(message.into());
     }
 
-    /// The position of the target's setting `name`, if a `--set` has given nothing else. One with a whole target has an effect, and
-    /// counts as the file does.
-    pub(super) fn given_for_target(&self, name: &str) -> Option<Span> {
-        let value = self.given.iter().find(|one| one.is_of_target(name))?;
-        let mut of_option = self
-            .given
-            .iter()
-            .filter(|one| one.span.source == value.span.source);
-        of_option
-            .all(|one| one.path == value.path)
-            .then_some(value.span)
+    /// Reports the target's setting `name` if the command line has given it, and says whether it has. In a file, it may be meant for
+    /// another server than the one of this run.
+    pub(super) fn refuse_given(&self, name: &str, message: &str) -> bool {
+        let given = self.given.iter().find(|(given, _)| given == name);
+        self.refuse(given.map(|(_, span)| *span), message);
+        given.is_some()
     }
 
-    /// Says that the directive `name` has no effect, and names the option that has given it, if one has.
+    /// Says that the directive `name` has no effect. That is an error if the command line has given it.
     pub(super) fn ignore_in_target(&self, name: &str, message: String) {
-        match self.given_for_target(name) {
-            Some(span) => self.unused.report(span, message),
-            None => self.warn(message),
+        if !self.refuse_given(name, &message) {
+            self.warn(message);
         }
     }
 

@@ -88,6 +88,12 @@ const LOGFILE: &str = "logfile";
 /// The name of the eviction policy that evicts no keys.
 pub const NO_EVICTION: &str = "noeviction";
 
+/// The policy of a cache that has a `capacity`, but no `policy`.
+pub const USUAL_POLICY: &str = "allkeys-lru";
+
+/// Says what the name `lru` means, for those who take it for Redis's policy.
+pub const ABOUT_LRU: &str = "`lru` is exact LRU, which Redis and Valkey do not have; for their approximation, write allkeys-lru";
+
 /// The name under which servers know a directive.
 pub(super) fn full_name(name: &str) -> &str {
     if name.eq_ignore_ascii_case("policy") {
@@ -97,21 +103,13 @@ pub(super) fn full_name(name: &str) -> &str {
     }
 }
 
-/// The policy that a name without `allkeys-` stands for, such as `lfu` or `s3-fifo`.
+/// The policy that a name without `allkeys-` stands for, such as `lfu` or `s3-fifo`. As in the literature, `lru` is exact.
 pub fn full_policy(short: &str) -> Option<&'static str> {
+    let short = if short == "lru" { "lru-exact" } else { short };
     let letters = format!("allkeys{}", short.replace('-', ""));
     POLICIES
         .into_iter()
         .find(|name| name.replace('-', "") == letters)
-}
-
-/// Puts `allkeys-` before a name that does not say which keys the policy may evict.
-pub(super) fn with_scope(name: &str) -> String {
-    if full_policy(name).is_some() || name == NO_EVICTION || may_be_policy(name) {
-        name.to_owned()
-    } else {
-        format!("allkeys-{name}")
-    }
 }
 
 /// Checks the name of a directive for the server `target`, and the eviction policy in `maxmemory-policy`. The result is none for a
@@ -127,6 +125,10 @@ pub(super) fn directive(
     let is_program = target.is_spawned();
     // A workload that stands for a real server is also run with one as its `--target`, which needs no model of its memory.
     if key == MEMORY_LIKE && !target.is_embedded() && cx.target.is_some() {
+        cx.refuse_given(
+            &key,
+            "a real server counts its own memory; remove this option",
+        );
         return None;
     }
     let is_cachebench =
@@ -187,6 +189,11 @@ pub(super) fn refusal(name: &str, target: &Target) -> Option<String> {
             "only the embedded server has the directive `{name}`, since other servers count their own memory; remove `{name}`"
         ));
     }
+    if name == "clock" {
+        return Some(
+            "only a single embedded server can have a virtual clock; remove `clock`".to_owned(),
+        );
+    }
     if !OWN_DIRECTIVES.contains(&name) {
         return misspelt(name);
     }
@@ -219,6 +226,13 @@ pub(super) fn value_of(
                 .display()
                 .to_string(),
         );
+    }
+    if name == POLICY && text.eq_ignore_ascii_case("lru") {
+        if is_embedded || cx.is_simulated {
+            cx.warn(ABOUT_LRU);
+        } else {
+            cx.report(span, ABOUT_LRU);
+        }
     }
     let text = &as_servers_read(name, text);
     let is_known = name != POLICY || POLICIES.contains(&text.as_str());

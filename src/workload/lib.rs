@@ -23,8 +23,6 @@ pub mod eviction;
 pub mod examples;
 pub mod expression;
 mod from_yaml;
-mod give_way;
-mod given;
 mod guesses;
 mod json_schema;
 pub mod lengths;
@@ -41,7 +39,6 @@ mod properties;
 mod quantity;
 mod rate;
 pub mod redis_test;
-mod replaced;
 mod reply_check;
 mod resolved;
 pub mod schema;
@@ -57,18 +54,18 @@ pub mod trace_workload;
 pub mod traffic_commands;
 mod ttl;
 mod type_conflicts;
-pub mod unused;
 mod warnings;
 mod yaml;
 mod ycsb;
 
 pub use ttl::{shortest as shortest_ttl, time_to_live};
 
-pub use changes::{Changes, Edit, Origin, Setting};
+pub use changes::{Changes, Edit, Setting};
 pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, known_length, outline};
 pub use directives::TryDirective;
+pub use edits::{overridden, precedence::set_for};
 pub use eviction::directive;
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
@@ -76,7 +73,7 @@ pub use resolved::Resolved;
 pub use warnings::{default_sizes, warnings, warnings_without_server};
 pub use warnings::{has_times, snapshots};
 
-pub use directives::{NO_EVICTION, POLICIES, POLICY, full_policy};
+pub use directives::{ABOUT_LRU, NO_EVICTION, POLICIES, POLICY, USUAL_POLICY, full_policy};
 pub use quantity::{count, factor, number};
 
 use cachebench_model::limits;
@@ -90,11 +87,8 @@ use compared::{Combination, Compared};
 use context::Context;
 use csv_files::CsvFiles;
 use directives::DirectiveSupport;
-use edits::Applied;
 use from_yaml::{FromText, FromYaml};
-use given::Given;
 use loader::Loader;
-use problem::ProblemList;
 use quantity::Name;
 use syntax::{Permission, Workload};
 use yaml::{Content, Node};
@@ -157,40 +151,46 @@ pub fn resolve(
     read: &ReadFile<'_>,
     support: &DirectiveSupport<'_>,
 ) -> Result<Resolved, Problems> {
-    let load_without = |text: &str, keys: &[Span]| {
-        let mut loader = Loader::new(file, text);
-        let resolved = loader.tree(file, text).and_then(|mut tree| {
-            give_way::remove(&mut tree, keys);
-            loader.resolve(file, tree, changes, read, support)
-        });
-        match resolved {
-            Some(resolved) if loader.problems.count() == 0 => Ok(resolved),
-            _ => Err(Problems::new(
-                loader.sources,
-                loader.problems.into_problems(),
-            )),
-        }
-    };
-    // The text decides, so that the files in `workloads/` count as examples too.
-    if let Some(example) = examples::all().find(|example| example.text == text)
-        && let Ok(mut tree) = yaml::read(text, 0)
+    let mut loader = Loader::new(file, text);
+    let mut tree = loader.tree(file, text);
+    let resolved =
+        (tree.as_mut()).and_then(|tree| loader.resolve(file, tree, changes, read, support));
+    if let Some(resolved) = resolved
+        && loader.problems.count() == 0
     {
-        Loader::new(file, text).apply(changes, &mut tree);
-        return give_way::load(example, &tree, &load_without);
+        return Ok(resolved);
     }
-    load_without(text, &[])
+    let mut problems = loader.problems.into_problems();
+    let has_options = !changes.edits.is_empty() || changes.target.is_some();
+    if let Some(tree) = tree
+        && has_options
+    {
+        for problem in &mut problems {
+            offer_removal(problem, &tree);
+        }
+    }
+    Err(Problems::new(loader.sources, problems))
+}
+
+/// An option can conflict with a setting of a file that the user does not want to edit, such as an example.
+fn offer_removal(problem: &mut Problem, tree: &Node) {
+    if let Some(path) = paths::path_to(tree, problem.span)
+        && let Some(key) = path.rsplit('.').next()
+        && problem.span.source == 0
+        && problem.message.contains(&format!("remove `{key}`"))
+    {
+        problem.message += &format!(". To remove it for this command, add --set {path}=");
+    }
 }
 
 /// What is the same for the checks of all variants of a workload.
 struct Setup<'a> {
     file: &'a str,
     changes: &'a Changes,
-    clients: Option<u32>,
     permissions: Vec<Permission>,
     read: &'a ReadFile<'a>,
     try_directive: &'a DirectiveSupport<'a>,
-    given: &'a [Given],
-    compares_ttl: bool,
+    given: &'a [(String, Span)],
     needs_real_clock: bool,
 }
 
@@ -198,20 +198,23 @@ impl Loader {
     fn resolve(
         &mut self,
         file: &str,
-        mut tree: Node,
+        edited: &mut Node,
         changes: &Changes,
         read: &ReadFile<'_>,
         try_directive: &DirectiveSupport<'_>,
     ) -> Option<Resolved> {
-        if tree.content == Content::Nothing {
+        if edited.content == Content::Nothing {
             let message = "the file is empty; write at least `keys` and `phases`";
             self.problems.report(Span::default(), message);
             return None;
         }
-        let edits = self.apply(changes, &mut tree);
-        let edited = tree.clone();
+        let defaults = self.apply(changes, edited);
+        let mut tree = edited.clone();
         let compared = Compared::take(&mut tree, &self.problems);
-        let (given, defaults) = self.sort_out(&edits, [&edited, &tree], &compared, changes);
+        let mut given = Vec::new();
+        if !compared.has(Dimension::TARGET) {
+            given = edits::precedence::given_for_target(&mut tree);
+        }
         if changes.target.is_none() && !compared.has(Dimension::TARGET) && !changes.allow.is_empty()
         {
             let span = self.option("--allow".to_owned(), String::new());
@@ -219,29 +222,21 @@ impl Loader {
                 permission in the workload file, as in target: { endpoint: { url: redis://HOST:PORT, allow: [config] } }";
             self.problems.report(span, message);
         }
-        let clients = edits
-            .iter()
-            .find(|one| one.edit.setting == Setting::Clients);
         let mut setup = Setup {
             file,
             changes,
-            clients: clients.and_then(|one| one.edit.values.first()?.parse().ok()),
             permissions: self.permissions(&changes.allow),
             read,
             try_directive,
-            given: match compared.has(Dimension::TARGET) {
-                true => &[],
-                false => &given,
-            },
-            compares_ttl: compared.has(Dimension::TTL),
+            given: &given,
             needs_real_clock: false,
         };
-        let mut plans = self.plans(&compared, &tree, &setup)?;
+        let (mut plans, is_printable) = self.plans(&compared, &tree, &setup)?;
         // With a virtual clock, a variant would have other threads and pauses than those with which it is compared.
         let clocks = || plans.iter().map(|plan| plan.target.has_virtual_clock());
         if self.problems.count() == 0 && clocks().min() != clocks().max() {
             setup.needs_real_clock = true;
-            plans = self.plans(&compared, &tree, &setup)?;
+            (plans, _) = self.plans(&compared, &tree, &setup)?;
         }
         if plans.iter().any(|plan| plan.application.is_some()) {
             compared.refuse_for_application(&self.problems);
@@ -250,66 +245,39 @@ impl Loader {
         Some(Resolved {
             plan,
             defaults,
-            tree: edited,
+            tree: edited.clone(),
+            is_printable,
+            warnings: self.warnings.clone(),
             has_target_option: changes.target.is_some(),
         })
     }
 
-    /// Warns of the options that no variant gets. Returns the values that the user has given, and the defaults that are in effect.
-    /// In the second of the trees, `compare` has only labels.
-    fn sort_out(
+    /// The plans of all combinations of the compared settings, up to the first one with a problem. Also returns
+    /// [`Resolved::is_printable`].
+    fn plans(
         &mut self,
-        edits: &[Applied],
-        [edited, tree]: [&Node; 2],
         compared: &Compared,
-        changes: &Changes,
-    ) -> (Vec<Given>, Vec<Setting>) {
-        let edit_at = |span: Span| edits.iter().find(|one| one.span.source == span.source);
-        let option_of = |name: &str| {
-            let edit = &edit_at(paths::field(paths::field(edited, "compare")?, name)?.span)?.edit;
-            (edit.setting != Setting::Path).then(|| edit.option.clone())
-        };
-        let mut given = Given::all_in(tree);
-        let mut replaced = replaced::find(
-            &given,
-            (tree, compared),
-            changes.target.is_some(),
-            &option_of,
-        );
-        let is_used = |one: &&Applied| {
-            let is_own = |span: Span| span.source == one.span.source;
-            given.iter().any(|value| is_own(value.span))
-                && !replaced.iter().any(|problem| is_own(problem.span))
-        };
-        let defaults = edits.iter().filter(|one| one.is_default()).filter(is_used);
-        let defaults = defaults.map(|one| one.edit.setting).collect();
-        let is_typed = |span: Span| !edit_at(span).is_some_and(Applied::is_default);
-        replaced.retain(|problem| is_typed(problem.span));
-        given.retain(|value| is_typed(value.span));
-        self.warnings.extend(self.warnings_about(&replaced));
-        (given, defaults)
-    }
-
-    /// The plans of all combinations of the compared settings, up to the first one with a problem.
-    fn plans(&mut self, compared: &Compared, tree: &Node, setup: &Setup<'_>) -> Option<Vec<Plan>> {
+        tree: &Node,
+        setup: &Setup<'_>,
+    ) -> Option<(Vec<Plan>, bool)> {
         let mut plans = Vec::new();
+        let mut is_printable = true;
         for index in 0..compared.count() {
-            let (combination, sources) = (
-                compared.combination(index, tree, &self.problems),
-                self.sources.len(),
-            );
+            let combination = compared.combination(index, tree, &self.problems);
+            let sources = self.sources.len();
+            is_printable &= !combination.has_later_values;
             plans.push(self.check(combination, setup)?);
             if self.problems.count() > 0 {
                 break;
             }
             self.sources.truncate(sources);
         }
-        Some(plans)
+        Some((plans, is_printable))
     }
 
     fn check(
         &mut self,
-        Combination { tree, target }: Combination,
+        Combination { tree, target, .. }: Combination,
         setup: &Setup<'_>,
     ) -> Option<Plan> {
         let Setup { file, changes, .. } = *setup;
@@ -324,7 +292,6 @@ impl Loader {
         let context = Context {
             problems: &self.problems,
             warnings: RefCell::default(),
-            unused: ProblemList::default(),
             files: &files,
             document: start_of(&tree),
             name: name_of(file),
@@ -332,33 +299,17 @@ impl Loader {
             target,
             protocol: named.and_then(|(text, _)| target_url::named_protocol(&text)),
             permissions: setup.permissions.clone(),
-            origin: changes.origin,
+            shares_tls: changes.shares_tls,
             is_simulated: changes.is_simulated,
-            clients: setup.clients,
             given: setup.given,
-            compares_ttl: setup.compares_ttl,
+            replaced_entries: &self.replaced_entries,
             needs_real_clock: setup.needs_real_clock,
             try_directive: setup.try_directive,
         };
         let mut plan = check::check(&workload, &context);
-        plan.warnings
-            .extend(self.warnings_about(&context.unused.into_problems()));
         self.sources.extend(files.into_sources());
         plan.warnings.extend_from_slice(&self.warnings);
         Some(plan)
-    }
-
-    /// One warning for each option with `unused` values.
-    fn warnings_about(&self, unused: &[Problem]) -> Vec<String> {
-        let warning = |one: &Problem| {
-            Some(unused::warning(
-                &self.sources.get(one.span.source)?.name,
-                &one.message,
-            ))
-        };
-        let mut all: Vec<String> = unused.iter().filter_map(warning).collect();
-        all.dedup();
-        all
     }
 
     /// Parses the workload file, which contains YAML or YCSB properties, into a YAML tree.

@@ -7,8 +7,10 @@ pub(super) struct Loader {
     /// The texts that can contain problems: the workload file and the options of the command line.
     pub(super) sources: Vec<Source>,
     pub(super) problems: ProblemList,
-    /// Warnings about YCSB properties that are not supported, and about values in `compare` that the command line replaces.
+    /// Warnings about YCSB properties that are not supported, and about values that the command line replaces.
     pub(super) warnings: Vec<String>,
+    /// The entries of the file's `compare` that the command line has changed or removed.
+    pub(super) replaced_entries: Vec<String>,
 }
 
 impl Loader {
@@ -22,6 +24,7 @@ impl Loader {
             sources: vec![source],
             problems: ProblemList::default(),
             warnings: Vec::new(),
+            replaced_entries: Vec::new(),
         }
     }
 

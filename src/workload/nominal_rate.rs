@@ -64,10 +64,15 @@ pub fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
 
 /// Whether a key can reach the end of its TTL at the slow rate.
 pub fn can_expire(plan: &Plan) -> bool {
+    expires_at(plan, SLOW)
+}
+
+/// Whether a key can reach the end of its TTL if closed loops send `closed_rate` requests per second.
+pub(crate) fn expires_at(plan: &Plan, closed_rate: f64) -> bool {
     let length_s = |phase: &Phase| match &phase.action {
         Action::Pause(length) => length.as_secs_f64(),
         Action::Load(load) => match (load.until.count(), &load.pace) {
-            (Some(count), Rate::Closed) => count as f64 / SLOW,
+            (Some(count), Rate::Closed) => count as f64 / closed_rate,
             (Some(count), Rate::Constant(rate) | Rate::Poisson(rate)) => count as f64 / rate,
             _ => f64::INFINITY,
         },

@@ -4,6 +4,7 @@
 //! accepts the key. Missing keys are added.
 
 use super::directives::full_name;
+use super::edits::precedence::value_spans;
 use super::from_yaml::FromText as _;
 use super::problem::Span;
 use super::quantity::WarmUp;
@@ -11,10 +12,10 @@ use super::yaml::{Content, Node};
 use cachebench_support::words;
 
 /// The path prefix that overrides a setting in every phase.
-pub(super) const EVERY_PHASE: &str = "phases.*.";
+const EVERY_PHASE: &str = "phases.*.";
 
 /// The path prefix that overrides a setting in every phase except those that warm up or fill the cache.
-pub(super) const MEASURED_PHASES: &str = "phases.(measured).";
+const MEASURED_PHASES: &str = "phases.(measured).";
 
 /// Sets the value at `path` below `node` in the YAML tree. New keys get the position `span`.
 ///
@@ -66,12 +67,11 @@ pub(super) fn set_in_every_phase(tree: &mut Node, key: &str, value: &Node) -> Re
     Ok(())
 }
 
-/// Sets `key` in the measured phases. A `save` counts only if there are no others.
-pub(super) fn set_in_measured_phases(
-    tree: &mut Node,
+/// The phases that a setting `key` for the measured ones reaches. A `save` counts only if there are no others.
+pub(super) fn measured_phases<'a>(
+    tree: &'a mut Node,
     key: &str,
-    value: &Node,
-) -> Result<(), String> {
+) -> Result<Vec<(String, &'a mut Node)>, String> {
     let mut phases = phases_with(tree, "for");
     phases.retain(|(_, settings)| !is_warm_up(settings));
     if phases.iter().any(|(kind, _)| kind != "save") {
@@ -82,21 +82,86 @@ pub(super) fn set_in_measured_phases(
             "the workload has no measured phase; remove this option, or a `warm_up`".to_owned(),
         );
     }
-    for (kind, settings) in phases {
-        if kind == "replay" && key == "rate" {
-            return Err("a replay has no rate; change its `speed` instead".to_owned());
-        }
-        if let ("for", Content::Map(entries)) = (key, &mut settings.content) {
+    if key == "rate" {
+        phases.retain(|(kind, _)| kind != "replay");
+    }
+    if phases.is_empty() {
+        return Err("a replay has no rate; change its `speed` instead. To predict a cache at today's rate, use `cachebench plan \
+                    FILE --traffic 1x --rate RATE`".to_owned());
+    }
+    Ok(phases)
+}
+
+pub(super) fn set_in_measured_phases(
+    tree: &mut Node,
+    key: &str,
+    value: &Node,
+) -> Result<(), String> {
+    for (_, settings) in measured_phases(tree, key)? {
+        if key == "for" {
             // The phase would end with whichever comes first.
-            entries.retain(|(name, _)| name.text() != Some("count"));
+            remove(settings, "count");
         }
         put(settings, key, value.clone());
     }
     Ok(())
 }
 
+/// Removes the setting or the item of a list at `path`. `span` is the position of the option that asks for that.
+pub(super) fn remove_at(tree: &mut Node, path: &str, span: Span) -> Result<(), String> {
+    let before = value_spans(tree).len();
+    // No text has this position, so the mark differs from each empty value that is there already.
+    let mark = Node::empty(Span {
+        start: usize::MAX,
+        ..span
+    });
+    set(tree, path, mark.clone(), span)?;
+    remove_marked(tree, &mark);
+    if value_spans(tree).len() == before {
+        return Err(format!(
+            "the workload has no `{path}` to remove; --print-workload shows its settings"
+        ));
+    }
+    Ok(())
+}
+
+fn remove_marked(node: &mut Node, mark: &Node) {
+    match &mut node.content {
+        Content::Map(entries) => {
+            entries.retain(|(_, value)| value != mark);
+            for (_, value) in entries {
+                remove_marked(value, mark);
+            }
+        }
+        Content::List(items) => {
+            items.retain(|item| {
+                item != mark && !matches!(item.entries(), [(_, settings)] if settings == mark)
+            });
+            for item in items {
+                remove_marked(item, mark);
+            }
+        }
+        Content::Scalar(_) | Content::Nothing => {}
+    }
+}
+
+/// The path of the setting whose key or value is at `span`, as `--set` takes it.
+pub(super) fn path_to(node: &Node, span: Span) -> Option<String> {
+    if let Content::List(items) = &node.content {
+        return items
+            .iter()
+            .enumerate()
+            .find_map(|(index, item)| Some(format!("{index}.{}", path_to(item, span)?)));
+    }
+    node.entries().iter().find_map(|(key, value)| {
+        let name = key.text()?;
+        let below = path_to(value, span).map(|path| format!("{name}.{path}"));
+        below.or((key.span == span || value.span == span).then(|| name.to_owned()))
+    })
+}
+
 /// Whether a phase with these `settings` is a warm-up.
-pub(super) fn is_warm_up(settings: &Node) -> bool {
+fn is_warm_up(settings: &Node) -> bool {
     settings.entries().iter().any(|(key, value)| {
         key.text() == Some("warm_up")
             && matches!(

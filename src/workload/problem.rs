@@ -201,10 +201,6 @@ impl Problems {
         }
     }
 
-    pub(super) fn has_one_at(&self, span: Span) -> bool {
-        self.list.iter().any(|problem| problem.span == span)
-    }
-
     /// The number of problems.
     pub fn count(&self) -> usize {
         self.list.len()

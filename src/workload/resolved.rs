@@ -14,6 +14,10 @@ pub struct Resolved {
     pub(super) tree: Node,
     /// Whether `--target` replaces the server of the tree.
     pub(super) has_target_option: bool,
+    /// Whether a file with the tree would give the same plan. In a file, `compare` replaces every other value of its setting.
+    pub is_printable: bool,
+    /// What the command line has replaced. The plan has these warnings too.
+    pub warnings: Vec<String>,
 }
 
 impl Resolved {

@@ -923,6 +923,8 @@ settings! {
         masters: Count = (MASTERS), in limits::MASTERS;
         /// The number of replicas of each master.
         replicas: Count = (REPLICAS), in limits::REPLICAS;
+        /// For `simulate`, the requests per second of phases without a `rate`. A run refuses it, because a cluster has the real clock.
+        nominal_rate: PerSecond;
         ..directives: DirectiveValue;
     }
 

@@ -47,10 +47,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let text = fs::read_to_string(&path).unwrap();
     let text = shrunk(text.split("\nexpect:").next().unwrap(), divisor);
     let overrides = Changes {
-        edits: set
-            .iter()
-            .map(|text| Edit::set("--set", Setting::Path, text))
-            .collect(),
+        edits: set.iter().map(|text| Edit::set("--set", text)).collect(),
         ..Changes::default()
     };
     let beside = |name: &str| Ok(fs::read_to_string(path.with_file_name(name)).unwrap());

@@ -1595,7 +1595,7 @@ fn refused_set(setting: &str, told: &str) {
     refused_with(
         GOOD,
         &Changes {
-            edits: vec![Edit::set("--set", Setting::Path, setting)],
+            edits: vec![Edit::set("--set", setting)],
             ..Changes::default()
         },
         told,

@@ -330,7 +330,7 @@ fn overrides_change_only_the_named_setting() {
         &Changes {
             edits: set
                 .iter()
-                .map(|text| Edit::set("--set", Setting::Path, text))
+                .map(|text| Edit::set("--set", text))
                 .chain([Edit::new("--seed", Setting::Seed, vec!["7".to_owned()])])
                 .collect(),
             ..Changes::default()
@@ -430,7 +430,7 @@ proptest! {
     fn no_setting_panics(file: Index, path in "[a-z.0-9]{0,12}|phases\\.(save|mix|0|9)\\.[a-z]{1,8}", value in "\\PC{0,12}") {
         let files = shipped();
         let (_, text) = file.get(&files);
-        let overrides = Changes { edits: vec![Edit::set("--set", Setting::Path, &format!("{path}={value}"))], ..Changes::default() };
+        let overrides = Changes { edits: vec![Edit::set("--set", &format!("{path}={value}"))], ..Changes::default() };
         if let Err(problems) = load("w.yaml", text, &overrides) {
             prop_assert!(!problems.to_string().is_empty());
         }

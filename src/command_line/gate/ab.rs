@@ -102,8 +102,10 @@ impl Pair {
                 }
                 Some(metric) => {
                     let name = metric.short_name();
-                    let why = format!("`{name}` is not judged; add --metric {name}, or remove it");
-                    terminal::ignored(&format!("--tolerance {text}"), &why);
+                    let why = format!(
+                        "--tolerance {text}: `{name}` is not judged; add --metric {name}, or remove it"
+                    );
+                    return Err(BadInput(why).into());
                 }
             }
         }

@@ -26,6 +26,7 @@ use super::options::password;
 use super::options::shared::{Out, PrintWorkload, Quiet};
 use super::report::key_patterns::{self, NameArgs};
 use super::run::{open_files_limit::raise_open_files_limit, provenance, runs, test_runs};
+use super::source::file_kind::Input;
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::terminal::long_step::LongStep;
@@ -309,16 +310,10 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
         let has_only_objectives = !arguments.changes.is_any()
             && arguments.tolerance.is_empty()
             && arguments.accept.is_empty();
-        let mut objectives = objectives.ok().filter(|objectives| {
+        // An objective for a metric that only runs have asks for a replay, as an option of a run does.
+        let objectives = objectives.ok().filter(|objectives| {
             has_only_objectives && !objectives.is_empty() && key_patterns::is_log(file)
         });
-        // If the objectives are also valid for a run, the log is replayed, as in earlier releases.
-        if objectives.take_if(|_| subject(arguments).is_ok()).is_some() {
-            terminal::warning(&format!(
-                "the objectives apply to a replay on an empty server; to check what was recorded, add --baseline {}",
-                file.display()
-            ));
-        }
         return Ok(objectives
             .map(|objectives| traces::without_baseline(file, &objectives, *arguments.quiet))
             .transpose()?);
@@ -341,22 +336,21 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
     )?))
 }
 
-/// Parses the tolerances for the comparison with a recording. An A/B test has its own, and without a baseline they have no effect.
+/// Parses the tolerances for the comparison with a recording. An A/B test has its own.
 fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowance>> {
     let texts = &arguments.tolerance;
     let read = |text: &String| figures::allowance("--tolerance", text, plan);
     if arguments.baseline.is_empty() && !texts.is_empty() {
-        let why = "it needs results to compare with; add --baseline RESULTS, or leave it out";
-        terminal::ignored("--tolerance", why);
-        return Ok(Vec::new());
+        let why =
+            "--tolerance needs results to compare with; add --baseline RESULTS, or leave it out";
+        return Err(BadInput(why.to_owned()).into());
     }
     Ok(texts.iter().map(read).collect::<Result<_, _>>()?)
 }
 
 fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     let file = &arguments.subject;
-    let is_recording = file.is_dir() || file.extension().is_some_and(|ending| ending == "json");
-    if is_recording {
+    if arguments.changes.input(file) == Input::Results {
         if arguments.candidate.is_some() || arguments.changes.is_any() {
             let message = format!(
                 "--target, --candidate, --password-env, --clients, --seed, --set and --allow need a workload to run, but {} contains \

@@ -46,7 +46,7 @@ pub(super) fn measure_again(
     };
     unmeasured::check_repeatable(baseline, &plan, &rerun.traces, untrusted)?;
     let mut again = if is_simulated(baseline) {
-        simulate(baseline, plan, &rerun.traces)?
+        simulate(baseline, candidate, plan, &rerun.traces)?
     } else {
         rerun.run(&plan)?
     };
@@ -106,7 +106,12 @@ fn renewed(baseline: &Plan, current: &Plan, is_changed: bool) -> Plan {
     plan
 }
 
-fn simulate(baseline: &Recording, plan: Plan, traces: &Traces) -> Result<Recording, String> {
+fn simulate(
+    baseline: &Recording,
+    candidate: &Recording,
+    plan: Plan,
+    traces: &Traces,
+) -> Result<Recording, String> {
     let mut states = baseline
         .variants
         .iter()
@@ -117,8 +122,8 @@ fn simulate(baseline: &Recording, plan: Plan, traces: &Traces) -> Result<Recordi
         .first()
         .and_then(|variant| variant.repetitions.first()?.key_share);
     own_plans::for_each(plan, |mut own| {
-        let settings =
-            variants::of_recording(&mut own, baseline).map_err(|error| error.to_string())?;
+        let settings = variants::of_recording(&mut own, baseline, candidate)
+            .map_err(|error| error.to_string())?;
         let recording = if !is_steady {
             simulator::simulate(
                 &own,

@@ -16,7 +16,7 @@ use super::exit_code::{self, Exit};
 use super::options::shared::{MetricsAddress, Out, PrintWorkload, TargetArgs};
 use super::options::{Options, option_values, password};
 use super::report::key_patterns::{self, NameArgs};
-use super::report::output::{Output, describe_files};
+use super::report::output::OutputArgs;
 use super::run::runs::{self, Observers};
 use super::run::{open_files_limit, provenance, resources, steadiness};
 use super::{source, terminal};
@@ -34,7 +34,7 @@ use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::permission::prefix_of;
 use cachebench_workload::printed::{Logins, OtherPassword};
-use cachebench_workload::{Edit, Origin, Resolved};
+use cachebench_workload::{Edit, Resolved};
 
 /// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
 const SEARCH_PIPELINE: u64 = 16;
@@ -68,7 +68,7 @@ struct OwnArgs {
     #[command(flatten)]
     out: Out,
     #[command(flatten)]
-    output: Output,
+    output: OutputArgs,
     #[command(flatten)]
     names: NameArgs,
     #[command(flatten)]
@@ -231,11 +231,11 @@ impl OwnArgs {
             ("mix", "the test"),
         ];
         let source = source::Source::written(
-            Origin::Tool,
             self.workload(translation, logins)?,
             [translation.options, &own].concat(),
         );
-        let mut changes = source.changes(&self.options, false);
+        let mut changes = source::changes(&self.options, false);
+        changes.shares_tls = true;
         changes.allow.clone_from(&self.servers.allow);
         let urls: Vec<Option<String>> = translation.servers().iter().map(Server::url).collect();
         if let [only] = urls.as_slice() {
@@ -246,13 +246,10 @@ impl OwnArgs {
                 .zip(urls)
                 .enumerate()
             {
-                changes.edits.extend(url.map(|url| {
-                    Edit::at(
-                        name,
-                        &format!("compare.target.{index}"),
-                        &option_values::quoted(&url),
-                    )
-                }));
+                let path = format!("compare.target.{index}");
+                let edit = url.map(|url| Edit::at(name, &path, &option_values::quoted(&url)));
+                // The user's `--set` comes later, and wins.
+                changes.edits.splice(..0, edit);
             }
         }
         source.resolve(&changes)
@@ -264,7 +261,6 @@ impl OwnArgs {
             logins.expect_several_servers();
         }
         let resolved = self.resolve(translation, Some(&mut logins))?;
-        workload::unused::warnings(&resolved.plan).for_each(terminal::warning);
         source::print(&resolved, &[], logins).map(drop)
     }
 
@@ -356,25 +352,27 @@ impl OwnArgs {
                 terminal::note("");
             }
             let folder = runs::folder(self.out.as_deref(), &plan.name);
-            runs::save_and_print(
+            let pngs = self.output.png.wanted();
+            let saved = runs::save_all(
                 &recording,
                 &provenance,
                 &folder,
-                &|stored, folder| key_patterns::save(stored, traces, folder, self.names),
-                self.output.png.wanted(),
+                traces,
+                self.names,
+                pngs,
                 is_quiet,
-                &|stored, tables, folder, files| {
-                    let Some(text) = &text else {
-                        return self.output.print(stored, tables, folder, files);
-                    };
-                    print(text)?;
+            );
+            match &text {
+                None => saved.publish(self.output.format)?,
+                Some(text) => {
+                    let printed = print(text);
                     if !is_quiet {
                         note_findings(&recording);
-                        terminal::note(&format!("\n{}", describe_files(folder, files)));
+                        terminal::note(&format!("\n{}", saved.written.describe()));
                     }
-                    Ok(())
-                },
-            )?
+                    saved.finish(printed)?
+                }
+            }
         };
         self.explain_keys(&recording, is_quiet);
         failure.map(|()| (exit, Some(recording)))

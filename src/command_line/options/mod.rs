@@ -17,8 +17,8 @@ pub(super) mod wrong_arguments;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
 use cachebench_support::input::BadInput;
-use cachebench_support::{shell, words};
-use cachebench_workload::{self as workload, Edit, Origin, Setting};
+use cachebench_support::shell;
+use cachebench_workload::{Edit, Setting};
 use option_values::List;
 use table::{ROWS, Row};
 
@@ -95,34 +95,15 @@ impl Options {
         options
     }
 
-    /// The edits for a workload of this `origin`. It warns of values that may be read in another way than they were meant.
-    pub(super) fn edits(&self, origin: Origin) -> Vec<Edit> {
+    pub(super) fn edits(&self) -> Vec<Edit> {
         option_values::warn_of_millions(self.values(Setting::Capacity));
         let mut edits = Vec::new();
-        for (row, list) in &self.0 {
-            let (option, mut values) = (row.names[0], list.values.clone());
-            match (row.setting, origin, list.parts()) {
-                (Setting::Path, ..) => {
-                    edits.extend(
-                        values
-                            .iter()
-                            .map(|text| Edit::set(option, Setting::Path, text)),
-                    );
-                    continue;
-                }
-                // For a file, no release has read `100,10kb` as one size.
-                (Setting::Values, Origin::File, Some(parts)) => values = parts,
-                // The labels of variants have these sizes in their shortest form.
-                (Setting::Values, Origin::File | Origin::Trace, _) => {
-                    list.warn_if_ambiguous(option);
-                    values = values
-                        .into_iter()
-                        .map(|text| workload::bytes(&text).map_or(text, words::bytes))
-                        .collect();
-                }
-                _ => list.warn_if_ambiguous(option),
+        for (row, List { values }) in &self.0 {
+            let option = row.names[0];
+            match row.setting {
+                Setting::Path => edits.extend(values.iter().map(|text| Edit::set(option, text))),
+                setting => edits.push(Edit::new(option, setting, values.clone())),
             }
-            edits.push(Edit::new(option, row.setting, values));
         }
         edits
     }

@@ -14,51 +14,15 @@ use cachebench_workload as workload;
 pub(crate) struct List<T> {
     /// At least one.
     pub(crate) values: Vec<T>,
-    /// The text, if it is one number but looks like a list, as `1,100` does.
-    ambiguous: Option<String>,
 }
 
 impl<T: Clone> List<T> {
-    /// A comma also marks thousands and decimals, so a text that is one valid value is no list. A final comma always makes it one.
     pub(crate) fn parse(
         text: &str,
         value: impl Fn(&str) -> Result<T, String>,
     ) -> Result<Self, String> {
-        let items: Vec<&str> = text
-            .trim_end_matches(',')
-            .split(',')
-            .map(str::trim)
-            .collect();
-        let has_thousands = items[1..]
-            .iter()
-            .any(|item| matches!(item.as_bytes(), [b'0', b'0'..=b'9', ..]));
-        let listed: Result<Vec<T>, String> = items.iter().copied().map(&value).collect();
-        match value(text) {
-            Ok(only) if !text.ends_with(',') => Ok(Self {
-                values: vec![only],
-                ambiguous: (items.len() > 1 && listed.is_ok() && !has_thousands)
-                    .then(|| text.to_owned()),
-            }),
-            Err(_) if has_thousands && items.len() > 2 => {
-                Err("in a list, write 1000 or 1k instead of 1,000".to_owned())
-            }
-            Err(why) if has_thousands => Err(why),
-            _ => Ok(Self {
-                values: listed?,
-                ambiguous: None,
-            }),
-        }
-    }
-
-    /// For a text such as `1,100` that was read as one number, its items as a list.
-    pub(crate) fn parts(&self) -> Option<Vec<String>> {
-        Some(
-            self.ambiguous
-                .as_ref()?
-                .split(',')
-                .map(str::to_owned)
-                .collect(),
-        )
+        let values: Result<Vec<T>, String> = split(text)?.into_iter().map(value).collect();
+        values.map(Self::from)
     }
 
     pub(crate) fn first(&self) -> T {
@@ -73,24 +37,11 @@ impl<T: Clone> List<T> {
     pub(crate) fn compared(&self, write: impl Fn(&T) -> String) -> Option<Vec<String>> {
         (self.values.len() > 1).then(|| self.values.iter().map(write).collect())
     }
-
-    pub(crate) fn warn_if_ambiguous(&self, option: &str) {
-        if let Some(text) = &self.ambiguous {
-            let number =
-                workload::number(text).map_or(String::new(), |number| format!(" ({number})"));
-            terminal::warning(&format!(
-                "{option} {text} is read as one number{number}; to compare its parts, end the list with a comma: `{text},`"
-            ));
-        }
-    }
 }
 
 impl<T> From<Vec<T>> for List<T> {
     fn from(values: Vec<T>) -> Self {
-        Self {
-            values,
-            ambiguous: None,
-        }
+        Self { values }
     }
 }
 
@@ -104,7 +55,7 @@ impl List<String> {
         text: &str,
         check: impl Fn(&str) -> Result<T, String>,
     ) -> Result<Self, String> {
-        Self::parse(text, |item| check(item).map(|_| item.trim().to_owned()))
+        Self::parse(text, |item| check(item).map(|_| item.to_owned()))
     }
 
     pub(crate) fn followed_by(mut self, other: Self) -> Self {
@@ -113,17 +64,34 @@ impl List<String> {
     }
 }
 
+/// Divides `text` at its commas, unless they evidently mark thousands, as in `1,000` and `1,500/s`.
+fn split(text: &str) -> Result<Vec<&str>, String> {
+    let items: Vec<&str> = text
+        .trim_end_matches(',')
+        .split(',')
+        .map(str::trim)
+        .collect();
+    let digits = |item: &str| item.bytes().take_while(u8::is_ascii_digit).count();
+    for [before, item] in items.array_windows() {
+        let is_group = digits(item) == 3 && digits(before) == before.len();
+        // A unit such as `k` belongs to its number, so `1,500k` is a list.
+        let has_only_unit = before.len() < 3 && workload::count(item).is_err();
+        if is_group && (item.starts_with('0') || has_only_unit) {
+            return Err(format!(
+                "a comma separates the values of a list; write {} for one value, or give each value its unit and no leading zero",
+                text.replace(',', "")
+            ));
+        }
+    }
+    Ok(items)
+}
+
 pub(crate) fn whole(text: &str) -> Result<List<String>, String> {
     Ok(List::of(text))
 }
 
-/// For values in which a comma marks neither thousands nor decimals.
 pub(crate) fn items(text: &str) -> Result<List<String>, String> {
-    Ok(text
-        .split(',')
-        .map(str::to_owned)
-        .collect::<Vec<_>>()
-        .into())
+    List::parse(text, |item| Ok(item.to_owned()))
 }
 
 /// A map of YAML and a pattern of keys can contain commas of their own.
@@ -144,20 +112,28 @@ pub(crate) fn key_counts(text: &str) -> Result<List<String>, String> {
     List::texts(text, workload::count).map_err(|why| format!("{why}; {tip}"))
 }
 
+/// Each size is in its shortest form, which labels its variant.
 pub(crate) fn sizes(text: &str) -> Result<List<String>, String> {
     if text.starts_with('{') {
         return whole(text);
     }
-    List::texts(text, workload::bytes).map_err(|why| {
-        format!("{why}; for a range, write '{{ uniform: {{ min: 100b, max: 4kb }} }}'")
+    List::parse(text, |item| {
+        workload::bytes(item)
+            .map(cachebench_support::words::bytes)
+            .map_err(|why| {
+                format!("{why}; for a range, write '{{ uniform: {{ min: 100b, max: 4kb }} }}'")
+            })
     })
 }
 
 pub(crate) fn exponents(text: &str) -> Result<List<String>, String> {
-    let exponent = |item: &str| item.trim().parse().map(|number: f64| number.to_string());
-    let all: Result<Vec<String>, _> = text.split(',').map(exponent).collect();
-    all.map(List::from)
-        .map_err(|_| format!("write a number from 0 to {}, such as 0.9", limits::EXPONENT))
+    List::parse(text, |item| match item.parse::<f64>() {
+        Ok(number) => Ok(number.to_string()),
+        Err(_) => Err(format!(
+            "write a number from 0 to {}, such as 0.9",
+            limits::EXPONENT
+        )),
+    })
 }
 
 pub(crate) fn time(text: &str) -> Result<List<String>, String> {
@@ -167,16 +143,14 @@ pub(crate) fn time(text: &str) -> Result<List<String>, String> {
     )))
 }
 
-/// Only plain rates can be compared, and a single one can be any `rate` of a workload.
+/// A single value can be any `rate` of a workload, such as a map.
 pub(crate) fn rates(text: &str) -> Result<List<String>, String> {
-    let list =
-        List::parse(text, |item| rate(item).map(rate_setting)).unwrap_or_else(|_| List::of(text));
-    Ok(match list.only() {
-        Some(_) => List {
-            values: vec![with_unit(text, "/s")],
-            ..list
-        },
-        None => list,
+    if text.starts_with(['{', '[']) {
+        return whole(text);
+    }
+    // The check of the workload says what is wrong with an item.
+    List::parse(text, |item| {
+        Ok(rate(item).map_or_else(|_| item.to_owned(), rate_setting))
     })
 }
 
@@ -239,11 +213,7 @@ pub(crate) fn positive_duration(text: &str) -> Result<Duration, String> {
 }
 
 pub(crate) fn bytes(text: &str) -> Result<u64, String> {
-    match workload::count(text) {
-        // `100,1kb` is a list.
-        Err(_) if !text.contains(',') => workload::bytes(text),
-        count => count,
-    }
+    workload::count(text).or_else(|_| workload::bytes(text))
 }
 
 /// Requests per second; `None` for as many as possible.
@@ -264,26 +234,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_valid_number_with_commas_is_no_list() {
-        for (text, values, is_ambiguous) in [
-            ("1,10,100", &[1, 10, 100][..], false),
-            ("1,000", &[1000], false),
-            ("1,100", &[1100], true),
-            ("1,100,", &[1, 100], false),
-            ("50,100", &[50, 100], false),
+    fn a_comma_separates_values() {
+        for (text, values) in [
+            ("1,10,100", &["1", "10", "100"][..]),
+            ("1,100", &["1", "100"]),
+            ("64,512,", &["64", "512"]),
+            ("100,1kb", &["100", "1kb"]),
+            ("1,500k", &["1", "500k"]),
+            ("1/s,500/s", &["1/s", "500/s"]),
         ] {
-            let list = clients(text).unwrap();
-            assert_eq!(
-                (&list.values[..], list.ambiguous.is_some()),
-                (values, is_ambiguous),
-                "{text}"
-            );
+            assert_eq!(split(text).unwrap(), values, "{text}");
         }
-        assert!(
-            List::parse("1,000,2,000", rate)
-                .unwrap_err()
-                .ends_with("instead of 1,000")
-        );
+    }
+
+    #[test]
+    fn a_comma_that_marks_thousands_is_refused() {
+        for (text, advice) in [
+            ("1,000", "write 1000 "),
+            ("1,500,000", "write 1500000 "),
+            ("1,500/s", "write 1500/s "),
+            ("1,024kb", "write 1024kb "),
+        ] {
+            let error = split(text).unwrap_err();
+            assert!(error.contains(advice), "{error}");
+        }
     }
 
     #[test]

@@ -111,6 +111,16 @@ pub(crate) struct ScreenFormat {
     verbose: bool,
 }
 
+impl From<ReportFormat> for ScreenFormat {
+    /// For a result that has no form for one screen.
+    fn from(format: ReportFormat) -> Self {
+        Self {
+            format,
+            verbose: true,
+        }
+    }
+}
+
 impl ScreenFormat {
     pub(crate) fn is_text(self) -> bool {
         self.format.is_text()
@@ -127,25 +137,13 @@ impl ScreenFormat {
                 .is_some_and(|value| !value.is_empty() && value != "0")
     }
 
-    /// Prints a result whose files could not be written, and returns that `error`. A page from an earlier result is not named.
-    pub(crate) fn print_unsaved(
-        self,
-        figures: &impl Serialize,
-        report: &Document,
-        error: anyhow::Error,
-    ) -> anyhow::Error {
-        // If stdout fails too, the first error is the one that the user must know.
-        let _ = self.print(figures, report, String::new(), Path::new(""));
-        error
-    }
-
     /// Like [`ReportFormat::print`]. Of the files, one screen names only the `page`.
     pub(crate) fn print(
         self,
         figures: &impl Serialize,
         report: &Document,
         written: String,
-        page: &Path,
+        page: Option<&Path>,
     ) -> anyhow::Result<()> {
         if self.is_verbose() || !self.is_text() {
             return self.format.print(figures, report, Some(written));
@@ -161,10 +159,7 @@ impl ScreenFormat {
             lines: SCREEN_LINES.saturating_sub(above),
             scrolls,
         };
-        let page = match page.is_file() {
-            true => page.display().to_string(),
-            false => "not written".to_owned(),
-        };
+        let page = page.map_or("not written".to_owned(), |page| page.display().to_string());
         Ok(terminal::result(&one_screen::render(
             report, &page, screen,
         ))?)

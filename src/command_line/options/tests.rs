@@ -39,7 +39,7 @@ fn a_comma_divides_a_list_unless_it_belongs_to_a_value() {
             Setting::Capacity,
             &["16", "128", "512"][..],
         ),
-        ("run w --keys 1,000,000", Setting::Keys, &["1,000,000"]),
+        ("run w --clients 1,100", Setting::Clients, &["1", "100"]),
         ("run w --keys 1M,10M", Setting::Keys, &["1M", "10M"]),
         (
             "run w --rate 2k,closed",

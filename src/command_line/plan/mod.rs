@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::options::output_format::ScreenFormat;
 use super::options::png_args::PngArgs;
 use super::options::shared::{Out, PrintWorkload, Replicas};
+use super::publish::{Output, Written, publish};
 use super::run::runs;
 use super::terminal::long_step::LongStep;
 use super::{exit_code::Exit, terminal};
@@ -185,13 +186,18 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             pattern.usage.renews = pattern.usage.renews.max(1.0 - pattern.usage.reads);
         }
     }
-    let written = save(&mut planned, &folder, pngs);
+    let files = report::write_detailed(&planned.answer, &planned.details, &folder, pngs);
+    let written = Written::new(&folder, files).and(|| sale::write(&planned, &folder));
+    planned.answer.files = written.paths();
     let (answer, details) = (planned.answer, planned.details);
     let report = report::sections::describe(&answer, &details, &[]);
-    let (output, format) = (DetailedAnswer { answer, details }, arguments.format);
-    let written = written.map_err(|error| format.print_unsaved(&output, &report, error))?;
-    format.print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
-    Ok(Exit::Done)
+    let output = Output {
+        json: &DetailedAnswer { answer, details },
+        document: &report,
+        written,
+        exit: Exit::Done,
+    };
+    publish(arguments.format, output)
 }
 
 fn planned_figures(
@@ -242,39 +248,24 @@ fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> any
     for option in own.chain(arguments.sources.options_for_keys()) {
         terminal::ignored(option, "figures show no keys; add a workload or a capture");
     }
-    let (report, format) = (report::from_figures::describe(plan), arguments.format);
-    let written = report::write_page(
-        &report,
+    let document = &report::from_figures::describe(plan);
+    let files = report::write_page(
+        document,
         &[],
         folder,
         report::PAGE_FILE,
         arguments.png.wanted(),
     );
-    let written = written
-        .map_err(anyhow::Error::from)
-        .and_then(|_| sale::put_aside(folder));
-    written.map_err(|error| format.print_unsaved(plan, &report, error))?;
-    let written = format!("Written to {}: {}", folder.display(), report::PAGE_FILE);
-    format.print(plan, &report, written, &folder.join(report::PAGE_FILE))?;
-    Ok(Exit::Done)
-}
-
-/// Writes the report and the workloads, and lists them in the answer. Returns the line that says where they are.
-fn save(planned: &mut Planned, folder: &Path, pngs: Pngs) -> anyhow::Result<String> {
-    let files = report::write_detailed(&planned.answer, &planned.details, folder, pngs)?;
-    let workloads = sale::write(planned, folder)?;
-    let picture = files.iter().filter(|file| file.ends_with(ANSWER_FILE));
-    let names = picture
-        .chain(&workloads)
-        .filter_map(|path| path.file_name());
-    let names: String = names.map(|name| format!("{}, ", name.display())).collect();
-    let files = files.iter().chain(&workloads);
-    planned.answer.files = files.map(|file| file.display().to_string()).collect();
-    Ok(format!(
-        "Written to {}: {}, {names}plots",
-        folder.display(),
-        report::PAGE_FILE
-    ))
+    let written = Written::new(folder, files).and(|| sale::put_aside(folder).map(|()| Vec::new()));
+    publish(
+        arguments.format,
+        Output {
+            json: plan,
+            document,
+            written,
+            exit: Exit::Done,
+        },
+    )
 }
 
 /// Writes the page that shows why there is no order. The reason is more important than a page that cannot be written.

@@ -46,7 +46,7 @@ pub(crate) struct SourceArgs {
     pub(crate) pattern_names: bool,
     #[command(flatten)]
     pub(crate) trace: TraceArgs,
-    /// Whether they come from `simulate`, whose releases have ignored `--set` for a prediction.
+    /// Whether they come from `simulate`, which predicts today's traffic instead of a peak.
     #[arg(skip)]
     is_of_simulation: bool,
 }
@@ -99,12 +99,6 @@ pub(crate) enum Known {
 }
 
 impl SourceArgs {
-    /// Whether these arguments of `cachebench simulate` describe a running server, and not only its requests.
-    pub(crate) fn are_of_server(source: &Path, trace: &TraceArgs, today: &TodayArgs) -> bool {
-        let mut paths = trace.more().iter().map(PathBuf::as_path).chain([source]);
-        *today != TodayArgs::default() || paths.any(describes_server)
-    }
-
     pub(crate) fn of_simulation(
         source: &Path,
         trace: &TraceArgs,
@@ -190,7 +184,7 @@ impl SourceArgs {
         }
         if self.describes_keys() {
             let source = Source::of_keys();
-            let mut changes = source.changes(&self.edits(), true);
+            let mut changes = source::changes(&self.edits(), true);
             let today = Today {
                 precedes_plan: true,
                 ..self.today.of_keys()
@@ -201,20 +195,8 @@ impl SourceArgs {
             return Ok(None);
         };
         let source = Source::file(file, false, None)?;
-        let changes = source.changes(&self.edits(), true);
-        let resolve = if self.is_of_simulation {
-            Source::resolve_or_ignore_set
-        } else {
-            Source::resolve
-        };
-        Ok(Some((resolve(&source, &changes)?, Vec::new())))
-    }
-
-    /// Whether all sources are traces or logs, and --hit-ratio is not given.
-    pub(crate) fn has_only_logs(&self) -> bool {
-        let mut paths = self.source.iter().chain(self.trace.more());
-        self.today.hit_ratio.is_none()
-            && !paths.any(|path| describes_server(path) || is_workload(path))
+        let changes = source::changes(&self.edits(), true);
+        Ok(Some((source.resolve(&changes)?, Vec::new())))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -353,7 +335,6 @@ impl SourceArgs {
 }
 
 fn checked(plan: Plan, trace: &TraceArgs) -> anyhow::Result<Plan> {
-    workload::unused::warnings(&plan).for_each(terminal::warning);
     Mode::Plan.check(&plan).map_err(BadInput)?;
     let mut named = plan
         .variants
@@ -372,6 +353,9 @@ fn checked(plan: Plan, trace: &TraceArgs) -> anyhow::Result<Plan> {
 }
 
 pub(crate) fn policy(text: &str) -> Result<String, String> {
+    if text == "lru" {
+        return Err(workload::ABOUT_LRU.to_owned());
+    }
     let name = POLICIES
         .into_iter()
         .find(|name| *name == text)

@@ -9,10 +9,12 @@ use std::path::{Path, PathBuf};
 use super::exit_code::Exit;
 use super::options::shared::Out;
 use super::plan::sources;
+use super::publish::{Output, Written, publish};
 use super::run::{runs, test_runs};
 use super::simulate::study::{Caches, Simulated};
+use super::source::file_kind::{self, Input};
 use super::source::trace_args::{ReadingArgs, TraceArgs};
-use super::source::{file_kind, workload_source};
+use super::source::workload_source;
 use super::terminal::long_step::LongStep;
 use cachebench_planning::contents;
 use cachebench_planning::files::Files;
@@ -24,7 +26,7 @@ use cachebench_report::trace_profile::TraceReport;
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use key_patterns::NameArgs;
-use output::{Output, describe_files, write_report};
+use output::{OutputArgs, publish_recording, write_report};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -38,7 +40,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     out: Out,
     #[command(flatten)]
-    output: Output,
+    output: OutputArgs,
     #[command(flatten)]
     names: NameArgs,
     #[command(flatten)]
@@ -57,28 +59,21 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         arguments.output.print_tests(&results, &folder)?;
         return Ok(Exit::Done);
     }
-    if !arguments.more.is_empty()
-        || file_kind::describes_server(source)
-        || key_patterns::is_log(source)
-        || workload_source::is_server(&source.to_string_lossy()) && !source.exists()
-    {
-        arguments.reading.refuse_for(source)?;
-        return report_of_cache(arguments);
-    }
-    file_kind::check(source)?;
-    let is_json = source.extension().is_some_and(|ending| ending == "json");
-    if !is_json && arguments.reading.has_known_format(source) {
+    let input = Input::recognize(source, &arguments.more, &arguments.reading);
+    if input == Input::Trace {
+        file_kind::check(source)?;
         return report_of_trace(arguments);
     }
     arguments.reading.refuse_for(source)?;
-    let mut recording = match LongStep::run("reading the results", false, || read::read(source)) {
-        Ok(recording) => recording,
-        // Reading it as a trace tells what it lacks.
-        Err(_) if !is_json && arguments.reading.is_trace(source) => {
-            return report_of_trace(arguments);
-        }
-        Err(error) => return Err(BadInput(error.to_string()).into()),
-    };
+    if matches!(input, Input::Capture | Input::Log)
+        || !arguments.more.is_empty()
+        || workload_source::is_server(&source.to_string_lossy()) && !source.exists()
+    {
+        return report_of_cache(arguments);
+    }
+    file_kind::check(source)?;
+    let recording = LongStep::run("reading the results", false, || read::read(source));
+    let mut recording = recording.map_err(|error| BadInput(error.to_string()))?;
     recording.sum_up_warnings();
     let folder = arguments
         .out
@@ -86,12 +81,17 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .unwrap_or_else(|| folder_of(&arguments.recording));
     let tables = key_patterns::stored(&recording, &folder_of(source), arguments.names);
     let pngs = arguments.output.png.wanted();
-    let written = write_report(&recording, &tables, &folder, pngs, false);
-    let files = written.as_deref().unwrap_or_default();
-    let printed = arguments.output.print(&recording, &tables, &folder, files);
-    written?;
-    printed?;
-    Ok(Exit::Done)
+    let written = Written::new(
+        &folder,
+        write_report(&recording, &tables, &folder, pngs, false),
+    );
+    publish_recording(
+        arguments.output.format,
+        &recording,
+        tables,
+        written,
+        Exit::Done,
+    )
 }
 
 /// The file with the common result of several workloads, if `source` is that or its folder.
@@ -122,7 +122,7 @@ fn report_of_trace(arguments: &Arguments) -> anyhow::Result<Exit> {
     drop(step);
     let plots = cachebench_plot::trace_profile::draw(&profile);
     let figures = TraceReport::new(profile, simulated.rows, simulated.warnings);
-    publish(
+    publish_page(
         arguments,
         &figures,
         &figures.describe(&key_patterns::name(file), &plots),
@@ -160,7 +160,7 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
     let sources = sources.filter(|path| !files.stale_logs.contains(path));
     let sources = Vec::from_iter(sources.map(|path| path.display().to_string()));
     match table {
-        Some(table) if files.logs.len() == sources.len() => publish(
+        Some(table) if files.logs.len() == sources.len() => publish_page(
             arguments,
             &table,
             &report::key_patterns::describe(&table),
@@ -168,13 +168,13 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
         ),
         table => {
             let figures = ContentsReport::new(sources, contents, table);
-            publish(arguments, &figures, &figures.describe(), &figures.plots())
+            publish_page(arguments, &figures, &figures.describe(), &figures.plots())
         }
     }
 }
 
 /// Writes the page of `report`, and prints it or its `figures`.
-fn publish(
+fn publish_page(
     arguments: &Arguments,
     figures: &impl serde::Serialize,
     report: &Document,
@@ -183,16 +183,18 @@ fn publish(
     if plots.is_empty() {
         arguments.output.png.ignore("this report has no plots");
     }
-    let format = arguments.output.format;
     let folder = runs::folder(
         arguments.out.as_deref(),
         &key_patterns::name(&arguments.recording),
     );
-    let files = report::key_patterns::write(report, plots, &folder, arguments.output.png.wanted())
-        .map_err(|error| format.print_unsaved(figures, report, error.into()))?;
-    let written = describe_files(&folder, &files);
-    format.print(figures, report, written, &folder.join(report::PAGE_FILE))?;
-    Ok(Exit::Done)
+    let files = report::key_patterns::write(report, plots, &folder, arguments.output.png.wanted());
+    let output = Output {
+        json: figures,
+        document: report,
+        written: Written::new(&folder, files),
+        exit: Exit::Done,
+    };
+    publish(arguments.output.format, output)
 }
 
 fn folder_of(recording: &Path) -> PathBuf {

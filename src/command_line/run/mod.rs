@@ -14,7 +14,7 @@ use super::exit_code::{self, Exit};
 use super::options::shared::{MetricsAddress, Out, PrintWorkload, Quiet};
 use super::options::{objective_args::ObjectiveArgs, option_values::note_shards, password};
 use super::report::key_patterns::{self, NameArgs};
-use super::report::output::Output;
+use super::report::output::OutputArgs;
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::source::workload_source::example_note;
@@ -28,7 +28,7 @@ use cachebench_runner::RunError;
 use cachebench_support::input::BadInput;
 use cachebench_workload::outline;
 use parts::PartArgs;
-use runs::{Observers, drive, folder, own_command, save_and_print, save_and_report};
+use runs::{Observers, drive, folder, own_command, save_all};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("print_workload", |option| option.conflicts_with("more")))]
@@ -52,7 +52,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     parts: PartArgs,
     #[command(flatten)]
-    output: Output,
+    output: OutputArgs,
     #[command(flatten)]
     names: NameArgs,
     #[command(flatten)]
@@ -119,15 +119,17 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             }
             let folder = folder(arguments.out.as_deref(), &plan.name);
             let folder = parts::folder(meeting.as_ref(), folder);
-            let exit = save_and_report(
+            let pngs = arguments.output.png.wanted();
+            let saved = save_all(
                 &recording,
-                traces,
                 &provenance,
                 &folder,
-                &arguments.output,
+                traces,
                 arguments.names,
+                pngs,
                 *arguments.quiet,
-            )?;
+            );
+            let exit = saved.publish(arguments.output.format)?;
             parts::advise_merge(meeting.as_ref(), &recording);
             Ok(exit)
         }
@@ -157,19 +159,18 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
         let mut recording = drive(&plan, traces, &mut runner::NoObserver, &interrupt)?;
         arguments.names.apply_to_clients(&mut recording);
         steadiness::judge_run(&mut recording, &plan);
-        let tables = |stored: &Recording, folder: &Path| {
-            key_patterns::save(stored, traces, folder, arguments.names)
-        };
         let pngs = arguments.output.png.wanted();
-        let exit = save_and_print(
+        let folder = out.join(&file.name);
+        let exit = save_all(
             &recording,
             &provenance,
-            &out.join(&file.name),
-            &tables,
+            &folder,
+            traces,
+            arguments.names,
             pngs,
             true,
-            &|_, _, _, _| Ok(()),
-        )?;
+        )
+        .finish(Ok(()))?;
         // Results that could be saved only in another folder are an error too.
         let ending = if exit == Exit::CouldNot {
             Ending::Error

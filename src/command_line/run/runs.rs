@@ -1,13 +1,16 @@
 //! What the subcommands that run a workload share: driving it, and saving its results.
 
+use std::borrow::Cow;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::command_line::exit_code::{self, Exit};
 use crate::command_line::metrics::Metrics;
+use crate::command_line::options::output_format::ScreenFormat;
 use crate::command_line::options::password;
+use crate::command_line::publish::Written;
 use crate::command_line::report::key_patterns::{self, NameArgs};
-use crate::command_line::report::output::{Output, write_report};
+use crate::command_line::report::output::{publish_recording, write_report};
 use crate::command_line::terminal;
 use crate::command_line::terminal::long_step::LongStep;
 use crate::command_line::terminal::progress::Progress;
@@ -101,76 +104,92 @@ pub(crate) fn drive(
     runner::run(plan, traces, own_command(), observer, interrupt)
 }
 
-/// Saves the recording, reads it back and writes the report. Reading it back proves that the file is valid.
-pub(crate) fn save_and_report(
-    recording: &Recording,
-    traces: &Traces,
-    provenance: &Provenance,
-    folder: &Path,
-    output: &Output,
-    names: NameArgs,
-    is_quiet: bool,
-) -> anyhow::Result<Exit> {
-    save_and_print(
-        recording,
-        provenance,
-        folder,
-        &|stored, folder| key_patterns::save(stored, traces, folder, names),
-        output.png.wanted(),
-        is_quiet,
-        &|recording, tables, folder, files| output.print(recording, tables, folder, files),
-    )
+/// A recording with its files.
+pub(in crate::command_line) struct SavedResults<'a> {
+    pub(crate) recording: Cow<'a, Recording>,
+    pub(crate) tables: Vec<KeyTable>,
+    pub(crate) written: Written,
+    pub(crate) exit: Exit,
 }
 
-/// Prints the result of a recording with its tables, for which these files were written to a folder.
-type Print<'a> = &'a dyn Fn(&Recording, &[KeyTable], &Path, &[PathBuf]) -> anyhow::Result<()>;
-
-/// Like [`save_and_report`], with any way to print the result.
-pub(crate) fn save_and_print(
-    recording: &Recording,
+/// Saves the recording, reads it back and writes the report. Reading it back proves that the file is valid.
+pub(in crate::command_line) fn save_all<'a>(
+    recording: &'a Recording,
     provenance: &Provenance,
     folder: &Path,
-    save_tables: &dyn Fn(&Recording, &Path) -> Vec<KeyTable>,
+    traces: &Traces,
+    names: NameArgs,
     pngs: Pngs,
     is_quiet: bool,
-    print: Print<'_>,
-) -> anyhow::Result<Exit> {
-    let folder = &folder_for(&recording.outcome, folder);
+) -> SavedResults<'a> {
+    let asked = folder_for(&recording.outcome, folder);
     let saving = LongStep::begin("saving the results", is_quiet);
-    let saved = save(recording, provenance, folder)?;
-    let folder = saved.path.parent().unwrap_or(folder);
-    let exit = match &saved.instead {
-        Some(_) => Exit::CouldNot,
-        None => exit_of(recording),
-    };
-    let stored = match read::read(&saved.path) {
-        // The run is over, and its results must not be lost to a limit for reading.
-        Err(error @ read::ReadError::TooLarge { .. }) => {
-            terminal::warning(&format!(
-                "other commands cannot read these results: {error}"
-            ));
-            None
+    let saved = save(recording, provenance, &asked);
+    let mut exit = exit_of(recording);
+    let mut folder = asked;
+    if let Ok(Saved {
+        path,
+        instead: Some(_),
+    }) = &saved
+    {
+        exit = Exit::CouldNot;
+        folder = path.with_file_name("").components().collect();
+    }
+    let mut recording = Cow::Borrowed(recording);
+    let mut written = Written::new(&folder, saved.map(|saved| vec![saved.path]));
+    if let Some(path) = written.files.first() {
+        match read::read(path) {
+            Ok(stored) => recording = Cow::Owned(stored),
+            // The run is over, and its results must not be lost to a limit for reading.
+            Err(error @ read::ReadError::TooLarge { .. }) => {
+                terminal::warning(&format!(
+                    "other commands cannot read these results: {error}"
+                ));
+            }
+            Err(error) => written = written.and(|| Err(error)),
         }
-        stored => Some(stored?),
-    };
-    let recording = stored.as_ref().unwrap_or(recording);
+    }
     drop(saving);
-    let tables = save_tables(recording, folder);
-    let drawn = write_report(recording, &tables, folder, pngs, is_quiet);
-    let files: Vec<PathBuf> = [saved.path.clone()]
-        .into_iter()
-        .chain(drawn.iter().flatten().cloned())
-        .collect();
-    let printed = print(recording, &tables, folder, &files);
-    drawn?;
-    exit_code::unless_reader_left(printed)?;
+    let tables = key_patterns::save(&recording, traces, &folder, names);
+    let written = written.and(|| write_report(&recording, &tables, &folder, pngs, is_quiet));
+    SavedResults {
+        recording,
+        tables,
+        written,
+        exit,
+    }
+}
+
+impl SavedResults<'_> {
+    pub(crate) fn publish(self, format: ScreenFormat) -> anyhow::Result<Exit> {
+        let folder = self.written.folder.clone();
+        let exit = publish_recording(
+            format,
+            &self.recording,
+            self.tables,
+            self.written,
+            self.exit,
+        )?;
+        tell_failure(&self.recording, &folder);
+        Ok(exit)
+    }
+
+    /// Like [`Self::publish`], after the caller has `printed` the result in its own way.
+    pub(crate) fn finish(self, printed: anyhow::Result<()>) -> anyhow::Result<Exit> {
+        let folder = self.written.folder.clone();
+        self.written.finish(printed)?;
+        tell_failure(&self.recording, &folder);
+        Ok(self.exit)
+    }
+}
+
+fn tell_failure(recording: &Recording, folder: &Path) {
     if let Outcome::Failed(why) = &recording.outcome {
         terminal::error(&anyhow::anyhow!(
             "{why}; the results so far are in {}",
             folder.display()
         ));
     }
-    Ok(exit)
 }
 
 /// Returns the exit code for the outcome and the expectations of `recording`.

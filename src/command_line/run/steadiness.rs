@@ -3,7 +3,7 @@
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::Recording;
-use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_planning::steady::Caches;
 use cachebench_planning::steady::unsteady::{self, Answered};
 use cachebench_simulator::{CacheSetting, Policy, variants};
@@ -72,7 +72,7 @@ pub(crate) fn judge_run(recording: &mut Recording, plan: &Plan) {
             let own = plan.of_variant(variant);
             let shown = recording.server_of(&recording.variants[variant].label);
             let server = Some(if own.target.is_embedded() {
-                ServerMemory::Embedded
+                ServerVersion::USUAL.memory()
             } else {
                 ServerMemory::closest(&shown.name, &shown.version)
             });

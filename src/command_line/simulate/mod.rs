@@ -8,26 +8,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::exit_code::{self, Exit, unless_reader_left};
+use super::exit_code::{self, Exit};
 use super::options::png_args::PngArgs;
 use super::options::server_name::{modelled, refuse_memcached, server_named};
 use super::options::shared::{Out, PrintWorkload};
 use super::options::{self, Options, output_format::ScreenFormat};
 use super::plan::sources::{self, SourceArgs, TodayArgs};
+use super::publish::{Output, Written, publish};
 use super::report::key_patterns::{self, NameArgs};
-use super::report::output;
 use super::run::{provenance, runs, steadiness, test_runs};
 use super::source::trace_args::TraceArgs;
-use super::source::{self, Source, outside_files, workload_source::is_workload};
+use super::source::{self, Source, file_kind::Input, outside_files};
 use super::terminal;
 use super::terminal::long_step::LongStep;
-use cachebench_files::write::path_texts;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning::Warning;
-use cachebench_model::server_memory::ServerMemory;
-use cachebench_model::server_memory::unmeasured;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion, unmeasured};
 use cachebench_model::{Family, PolicyKind};
 use cachebench_planning::goal::{Sought, ttl_setting};
 use cachebench_planning::patterns::PatternRules;
@@ -50,10 +48,13 @@ use cachebench_support::words;
 use cachebench_verdicts::verdict::Ending;
 use cachebench_workload::printed::Logins;
 use cachebench_workload::simulated_policy::name_on_servers;
-use cachebench_workload::{self as workload, Changes, Edit, Resolved, Setting, unused};
+use cachebench_workload::{self as workload, Changes, Edit, Resolved, Setting};
 
 /// The options that choose the simulated caches instead of editing the workload.
 const CACHES: [Setting; 2] = [Setting::Capacity, Setting::Policy];
+
+/// The value of `--memory-like` for a cache without any overhead, as papers on eviction policies assume it.
+const PAYLOAD: &str = "payload";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -90,60 +91,61 @@ pub(super) struct Arguments {
     format: ScreenFormat,
     #[command(flatten)]
     names: NameArgs,
+    /// What the files are; none with `--keys` alone.
+    #[arg(skip)]
+    input: Option<Input>,
 }
 
-pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
     arguments.goal.check()?;
-    let Some(source) = &arguments.source else {
-        return of_keys(arguments);
-    };
-    let Arguments { options, trace, .. } = arguments;
-    let has_rate = options.has(Setting::Rate);
-    let resolved = if SourceArgs::are_of_server(source, trace, &arguments.today) {
-        return of_capture(arguments, source);
-    } else if is_workload(source) {
-        match arguments.resolve_workload(source, None) {
-            // A replay has no rate to change, so --rate is today's, as for a trace.
-            Err(_) if has_rate => return of_capture(arguments, source),
-            resolved => resolved?,
-        }
-    } else if has_rate {
-        return of_capture(arguments, source);
-    } else if trace.are_separate(source) {
-        return of_traces(arguments, source);
-    } else {
-        sources::refuse_server(source)?;
-        trace.resolve(source, options, arguments.deferred())?
-    };
-    unused::warnings(&resolved.plan).for_each(terminal::warning);
-    if *arguments.print_workload {
-        let note = "Unlike a trace alone, a workload counts the memory of a server.";
-        let of_trace = (!arguments.is_workload()).then(|| note.to_owned());
-        let deferred = options.words(arguments.deferred());
-        return arguments.print(&resolved, &deferred, of_trace.as_slice());
+    arguments.input = (arguments.source.as_deref()).map(|source| arguments.trace.input(source));
+    arguments.settle_options();
+    let arguments = &arguments;
+    match arguments.source.as_deref().zip(arguments.input) {
+        None => of_keys(arguments),
+        Some((source, Input::Capture)) => of_capture(arguments, source),
+        // The file of --sizes is a capture too.
+        Some((source, _)) if arguments.today.sizes.is_some() => of_capture(arguments, source),
+        Some((source, Input::Traces)) => of_traces(arguments, source),
+        Some((source, _)) => of_file(arguments, source),
     }
-    let with_ttls = |ttls: Edit| match is_workload(source) {
-        true => arguments.resolve_workload(source, Some(ttls)),
-        false => trace.resolve(
-            source,
-            &options.with(Setting::Ttl, ttls.values),
-            arguments.deferred(),
-        ),
+}
+
+fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
+    sources::refuse_server(file)?;
+    arguments.refuse_hit_ratio()?;
+    let resolve = |ttls: Option<Edit>| {
+        if arguments.is_workload() {
+            return arguments.resolve_workload(file, ttls);
+        }
+        let mut options = arguments.options.without(arguments.deferred());
+        if let Some(ttls) = ttls {
+            options = options.with(Setting::Ttl, ttls.values);
+        }
+        arguments.trace.resolve(file, &options)
     };
-    let recording = answer(arguments, resolved.plan, &with_ttls, false)?;
-    save_and_print(&recording, arguments)
+    let resolved = resolve(None)?;
+    if *arguments.print_workload {
+        return arguments.print(
+            &resolved,
+            &arguments.options.words(arguments.deferred()),
+            &[],
+        );
+    }
+    let recording = answer(arguments, resolved.plan, &|ttls| resolve(Some(ttls)))?;
+    publish_recording(&recording, arguments)
 }
 
 fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
     arguments.trace.refuse_for(Path::new("--keys"))?;
     if arguments.today.sizes.is_some() {
-        terminal::ignored("--sizes", "it is for a trace; use --capacity or --values");
+        let why = "--sizes takes a file with the sizes of the keys in a trace; with --keys, write --capacity or --values";
+        return Err(BadInput(why.to_owned()).into());
     }
     // Its warnings and errors are those of a simulation.
     arguments.server()?;
     let source = Source::of_keys();
-    let mut changes = source.changes(&arguments.options, true);
-    changes.defer(&CACHES);
+    let mut changes = source::changes(&arguments.options.without(&CACHES), true);
     if arguments.goal.finds_ttl() && !arguments.options.has(Setting::Ttl) {
         // The answer must not name the default, which the search replaces.
         changes
@@ -151,7 +153,6 @@ fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
             .push(Edit::new("--find", Setting::Ttl, vec!["none".to_owned()]));
     }
     let (resolved, mut assumptions) = source.describe(&mut changes, arguments.today.of_keys())?;
-    unused::warnings(&resolved.plan).for_each(terminal::warning);
     assumptions.extend(arguments.remarks_on_keys(&resolved)?);
     if *arguments.print_workload {
         let in_command = write_caches(arguments, &source, &mut changes)?;
@@ -160,16 +161,14 @@ fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
     if arguments.replaces_compared_sizes() {
         changes.compare_no(Dimension::CAPACITY);
     }
-    // The default server only says whose memory is counted.
-    let counts_living_keys = resolved.has_default(Setting::MemoryLike);
     let plan = source.resolve(&changes)?.plan;
     let with_ttls = |ttls| source.resolve(&changes.clone().replacing(Some(ttls)));
-    let mut recording = answer(arguments, plan, &with_ttls, counts_living_keys)?;
+    let mut recording = answer(arguments, plan, &with_ttls)?;
     let phases = recording.repetitions_mut().flat_map(|one| &mut one.phases);
     if let Some(state) = phases.flat_map(|phase| &mut phase.steady_state).next() {
         state.assumptions = assumptions;
     }
-    save_and_print(&recording, arguments)
+    publish_recording(&recording, arguments)
 }
 
 /// Adds the policies and sizes that a workload file can express to `changes`. Returns the options that are needed for the others.
@@ -189,13 +188,16 @@ fn write_caches(
     in_command.retain(|setting| {
         let mut for_run = changes.clone();
         let values = options.values(*setting).to_vec();
+        if values.is_empty() {
+            return false;
+        }
         for_run.edits.push(Edit::new("", *setting, values));
         for_run.is_simulated = false;
         // A search would replace the sizes of the file.
         let is_searched = *setting == Setting::Capacity && arguments.goal.finds_size();
         let is_kept = is_searched || source.resolve(&for_run).is_err();
         if !is_kept {
-            *changes = for_run;
+            changes.edits = for_run.edits;
         }
         is_kept
     });
@@ -207,18 +209,17 @@ fn answer(
     arguments: &Arguments,
     plan: Plan,
     with_ttls: &dyn Fn(Edit) -> anyhow::Result<Resolved>,
-    counts_living_keys: bool,
 ) -> anyhow::Result<Recording> {
     if arguments.is_steady() {
         arguments.warn_of_unsteady_options();
     }
     let Some(Sought::Ttl(space)) = &arguments.goal.find else {
-        return of_plan(arguments, plan, counts_living_keys);
+        return of_plan(arguments, plan);
     };
     let (name, mut edit) = ttl_setting(&plan, space.as_deref())?;
     let recording = ttl_search::search(&name, |ttls| {
         edit.values = ttls;
-        of_plan(arguments, with_ttls(edit.clone())?.plan, counts_living_keys)
+        of_plan(arguments, with_ttls(edit.clone())?.plan)
     })?;
     if recording
         .variants
@@ -231,11 +232,7 @@ fn answer(
     Ok(recording)
 }
 
-fn of_plan(
-    arguments: &Arguments,
-    plan: Plan,
-    counts_living_keys: bool,
-) -> anyhow::Result<Recording> {
+fn of_plan(arguments: &Arguments, plan: Plan) -> anyhow::Result<Recording> {
     let has_one_load = !plan.has_own_plans() && !arguments.goal.finds_ttl();
     let is_as_written = variants::compares_without_sizes(&plan) && !arguments.chooses_caches();
     let has_redis = plan.own_plans().iter().any(|own| !own.is_on_memcached());
@@ -258,7 +255,6 @@ fn of_plan(
             share: arguments.sample,
             server,
             is_steady: arguments.is_steady(),
-            counts_living_keys,
         };
         if method.is_steady {
             memory_caps::check_values(&plan, Work::SteadyState).map_err(BadInput)?;
@@ -353,19 +349,16 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
         let why = "--steady, --fates, --print-workload, --objective and --database-limit cannot be used with several traces; leave them out";
         return Err(BadInput(why.to_owned()).into());
     }
+    arguments.refuse_hit_ratio()?;
     arguments.options.only(Setting::MemoryLike)?;
-    arguments
-        .options
-        .without(arguments.deferred())
-        .refuse_lists()?;
+    let options = arguments.options.without(arguments.deferred());
+    options.refuse_lists()?;
     let caches = study::Caches::new(arguments.policies()?, arguments.sizes()?, arguments.share())?;
     let mut files = test_runs::paths(first, arguments.trace.more());
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(file.clone()));
     let prepare = |reading: &TraceArgs, file: &Path| {
-        let mut plan = reading
-            .resolve(file, &arguments.options, arguments.deferred())?
-            .plan;
+        let mut plan = reading.resolve(file, &options)?.plan;
         let server = arguments.counted_server(&mut plan)?;
         Ok((plan, server))
     };
@@ -376,40 +369,30 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
 
 fn publish_study(arguments: &Arguments, mut study: report::study::Study) -> anyhow::Result<Exit> {
     let plots = [study.plot()];
-    let report = study.describe(&plots);
+    let document = &study.describe(&plots);
     let folder = runs::folder(arguments.out.as_deref(), "study");
-    let files = study.write_csv(&folder).and_then(|table| {
-        Ok([
-            vec![table],
-            report::key_patterns::write(&report, &plots, &folder, arguments.png.wanted())?,
-        ]
-        .concat())
-    });
-    let files = files.map_err(|error| {
-        arguments
-            .format
-            .print_unsaved(&study, &report, error.into())
-    })?;
-    study.files = path_texts(&files);
-    let written = output::describe_files(&folder, &files);
-    let page = folder.join(report::PAGE_FILE);
-    unless_reader_left(arguments.format.print(&study, &report, written, &page))?;
-    Ok(if study.failed.is_empty() {
+    let written = Written::new(&folder, study.write_csv(&folder).map(|table| vec![table]))
+        .and(|| report::key_patterns::write(document, &plots, &folder, arguments.png.wanted()));
+    study.files = written.paths();
+    let exit = if study.failed.is_empty() {
         Exit::Done
     } else {
         Exit::CouldNot
-    })
+    };
+    publish(
+        arguments.format,
+        Output {
+            json: &study,
+            document,
+            written,
+            exit,
+        },
+    )
 }
 
 fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     arguments.goal.refuse_for_capture()?;
     let sources = arguments.sources(source)?;
-    if arguments.today.maxmemory.is_some() && sources.has_only_logs() {
-        terminal::warning(
-            "--maxmemory is the limit of the server on which the trace was recorded, so the answer is a prediction for that server. To \
-             replay the trace in a cache of this size, write --capacity instead",
-        );
-    }
     let (goals, sizes) = (
         capture::goals(&arguments.goal.objectives.objective)?,
         capture::capacities(&arguments.sizes()?)?,
@@ -437,6 +420,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     let folder = runs::folder(arguments.out.as_deref(), &name.to_string_lossy());
     let pngs = arguments.png.wanted();
     let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE, pngs);
+    let written = Written::new(&folder, files);
     let output = Simulation {
         schema: SCHEMA,
         answer: prediction.answer(),
@@ -449,65 +433,109 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
         metrics: MetricsByVariant::new(),
         expectations: capture::verdicts(&prediction, &arguments.goal.objectives.objective, &goals),
         warnings: outlook.notes.clone(),
-        files: path_texts(files.iter().flatten()),
+        files: written.paths(),
         key_patterns,
     };
-    let format = arguments.format;
-    let files = files.map_err(|error| format.print_unsaved(&output, &report, error.into()))?;
-    let written = output::describe_files(&folder, &files);
-    let page = folder.join(report::PAGE_FILE);
-    unless_reader_left(format.print(&output, &report, written, &page))?;
     let is_met = output.expectations.iter().all(|verdict| verdict.held);
-    Ok(exit_code::of_verdict(
+    let exit = exit_code::of_verdict(
         if is_met {
             Ending::Passed
         } else {
             Ending::Failed
         },
         true,
-    ))
+    );
+    publish(
+        arguments.format,
+        Output {
+            json: &output,
+            document: &report,
+            written,
+            exit,
+        },
+    )
 }
 
-fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Result<Exit> {
+fn publish_recording(recording: &Recording, arguments: &Arguments) -> anyhow::Result<Exit> {
     let folder = runs::folder(arguments.out.as_deref(), &recording.plan.name);
-    let saved = runs::save(recording, &provenance::here(), &folder);
-    let path = saved.as_ref().ok().map(|saved| saved.path.clone());
-    let folder = path
-        .as_deref()
-        .and_then(|path| path.parent())
-        .unwrap_or(&folder);
-    let key_patterns =
-        key_patterns::save(recording, arguments.trace.traces(), folder, arguments.names);
-    let drawn = saved.map_err(anyhow::Error::from).and_then(|_| {
-        Ok(output::write_report(
-            recording,
-            &key_patterns,
-            folder,
-            arguments.png.wanted(),
-            false,
-        )?)
-    });
-    let files: Vec<PathBuf> = path.iter().chain(drawn.iter().flatten()).cloned().collect();
-    let output = Simulation::new(recording, &files, key_patterns);
-    let report = if arguments.is_workload() {
+    let pngs = arguments.png.wanted();
+    let runs::SavedResults {
+        tables,
+        written,
+        exit,
+        ..
+    } = runs::save_all(
+        recording,
+        &provenance::here(),
+        &folder,
+        arguments.trace.traces(),
+        arguments.names,
+        pngs,
+        false,
+    );
+    let json = &Simulation::new(recording, &written.files, tables);
+    let document = if arguments.is_workload() {
         report::describe(recording, &Figures::new(recording), None)
     } else {
-        let mut report = output.describe(&recording.variants);
-        (report.sections).push(report::fates::section(recording));
-        (report.sections).push(report::fates::section_of_misses(recording));
-        (report.sections).push(report::policy_names::section(recording));
-        (report.sections).push(report::replayed_log::section(recording));
-        report
+        let mut document = json.describe(&recording.variants);
+        document.sections.extend([
+            report::fates::section(recording),
+            report::fates::section_of_misses(recording),
+            report::policy_names::section(recording),
+            report::replayed_log::section(recording),
+        ]);
+        document
     };
-    let report = report::key_patterns::added_to(report, &output.key_patterns);
-    let written = output::describe_files(folder, &files);
-    drawn.map_err(|error| arguments.format.print_unsaved(&output, &report, error))?;
-    let page = folder.join(report::PAGE_FILE);
-    unless_reader_left(arguments.format.print(&output, &report, written, &page))?;
-    Ok(runs::exit_of(recording))
+    let document = &report::key_patterns::added_to(document, &json.key_patterns);
+    publish(
+        arguments.format,
+        Output {
+            json,
+            document,
+            written,
+            exit,
+        },
+    )
 }
 
 impl Arguments {
+    /// Leaves in `options` the sizes, policies and memory model that count.
+    fn settle_options(&mut self) {
+        if !self.options.has(Setting::Capacity)
+            && let Some(sizes) = self.today.sizes_of_caches()
+        {
+            self.options = self.options.with(Setting::Capacity, sizes);
+            self.today.sizes = None;
+        }
+        // A capture and --keys have a model of today's cache. For other sources, today's limit and policy are the caches to show.
+        if self.input.is_some_and(|input| input != Input::Capture) && self.today.sizes.is_none() {
+            if !self.options.has(Setting::Capacity) && !self.goal.finds_size() {
+                let sizes = self.around_today().into_iter().map(words::bytes);
+                self.options = self.options.with(Setting::Capacity, sizes.collect());
+            }
+            if let Some(todays) = self.today.maxmemory_policy.clone() {
+                let policies = [&[todays], self.options.values(Setting::Policy)].concat();
+                self.options = self.options.with(Setting::Policy, policies);
+            }
+        }
+        let edits = self.options.edits();
+        for setting in [Setting::Capacity, Setting::Policy, Setting::MemoryLike] {
+            if self.options.has(setting) && workload::set_for(setting, &edits).is_some() {
+                terminal::warning(&workload::overridden(options::name(setting)));
+                self.options = self.options.without(&[setting]);
+            }
+        }
+    }
+
+    fn refuse_hit_ratio(&self) -> Result<(), BadInput> {
+        if self.today.hit_ratio.is_none() {
+            return Ok(());
+        }
+        let why = "--hit-ratio is for --keys or a capture, but a trace or a workload gives its own; to fit a model to today's hit ratio, \
+                   use `cachebench plan FILE --traffic 1x`";
+        Err(BadInput(why.to_owned()))
+    }
+
     /// The options that choose the caches once the plan is known, because a share or a search needs its requests.
     fn deferred(&self) -> &'static [Setting] {
         match self.options.values(Setting::MemoryLike) {
@@ -529,7 +557,7 @@ impl Arguments {
     /// The server of `--memory-like` and its name. Several are variants of the plan instead.
     fn server(&self) -> Result<Option<(&str, ServerMemory)>, BadInput> {
         match self.options.values(Setting::MemoryLike) {
-            [name] => Ok(Some((modelled(name), server_named(name)?))),
+            [name] if name != PAYLOAD => Ok(Some((modelled(name), server_named(name)?))),
             _ => Ok(None),
         }
     }
@@ -555,9 +583,8 @@ impl Arguments {
 
     fn sizes(&self) -> Result<Vec<Size>, BadInput> {
         let words = self.options.values(Setting::Capacity);
-        options::option_values::warn_of_millions(words);
         let sizes = choices::sizes(words)?;
-        if (self.options.has(Setting::MemoryLike) || self.is_workload())
+        if (self.server()?.is_some() || self.is_workload())
             && sizes.iter().any(|size| matches!(size, Size::OfBytes(_)))
         {
             let why = "--capacity: a share of the bytes is for a trace without --memory-like; write a size such as 64mb, or a share of the keys";
@@ -581,8 +608,11 @@ impl Arguments {
     fn resolve_workload(&self, file: &Path, ttls: Option<Edit>) -> anyhow::Result<Resolved> {
         self.trace.refuse_for(file)?;
         let source = Source::file(file, false, None)?;
-        let mut changes = source.changes(&self.options, true).replacing(ttls);
-        changes.defer(self.deferred());
+        let options = self.options.without(self.deferred());
+        let mut changes = source::changes(&options, true).replacing(ttls);
+        if self.options.values(Setting::MemoryLike).len() == 1 {
+            changes.compare_no(MEMORY_LIKE);
+        }
         if self.replaces_compared_sizes() {
             changes.compare_no(Dimension::CAPACITY);
             // The size that is replaced must not fail the check of a cluster.
@@ -665,28 +695,15 @@ impl Arguments {
         })
     }
 
-    pub(crate) fn with_guessed_capacity(mut self) -> Self {
-        if !self.options.has(Setting::Capacity)
-            && let Some(sizes) = self.today.sizes_of_caches()
-        {
-            (self.options, self.today.sizes) = (self.options.with(Setting::Capacity, sizes), None);
-        }
-        self
-    }
-
     /// What the answer to --keys depends on, although no option says so.
     fn remarks_on_keys(&self, resolved: &Resolved) -> Result<Vec<String>, BadInput> {
-        let is_in_keys = |size: &Size| matches!(size, Size::Fixed(Capacity::Keys(_)));
-        let counts_keys = self.sizes()?.iter().any(is_in_keys);
         let plans = resolved.plan.own_plans().iter();
         let mut spaces = plans
             .flat_map(|own| &own.key_traffic)
             .flat_map(|traffic| &traffic.spaces);
-        let expiry = spaces.any(|space| space.ttl != Ttl::None).then_some(if counts_keys && resolved.has_default(Setting::MemoryLike) {
-            "Expired keys do not count towards a size in keys; with `--memory-like` or in a workload file, they count until the server finds them."
-        } else {
-            "As in Redis, expired keys count until the server finds them."
-        });
+        let expiry = spaces
+            .any(|space| space.ttl != Ttl::None)
+            .then_some("As in Redis, expired keys count until the server finds them.");
         let is_lfu = |policy: &Policy| PolicyKind::of(policy.name()).family == Family::Lfu;
         let decay = (resolved.has_default(Setting::Rate) && self.policies()?.iter().any(is_lfu))
             .then_some("Give your `--rate`: the counters of LFU decay with time, so the rate can change which policy wins.");
@@ -698,7 +715,7 @@ impl Arguments {
     }
 
     fn is_workload(&self) -> bool {
-        self.source.as_deref().is_none_or(is_workload)
+        self.input.is_none_or(|input| input == Input::Workload)
     }
 
     fn warn_of_unsteady_options(&self) {
@@ -718,18 +735,13 @@ impl Arguments {
             let why = "--print-workload: a capture or today's figures give no workload here; `cachebench fit` writes one";
             return Err(BadInput(why.to_owned()));
         }
-        let unused = if is_workload(source) {
-            &[Setting::Seed][..]
-        } else {
-            &[Setting::Seed, Setting::Path]
-        };
-        let given = unused.iter().filter(|setting| self.options.has(**setting));
+        let seed = self.options.has(Setting::Seed).then_some("--seed");
         let sample = (self.share() < 1.0).then_some("--sample");
-        for option in given.map(|setting| options::name(*setting)).chain(sample) {
+        for option in seed.into_iter().chain(sample) {
             let why = "the results for a capture are computed from a model; leave it out";
             terminal::ignored(option, why);
         }
-        let options = self.options.without(unused).without(&CACHES);
+        let options = self.options.without(&[Setting::Seed]).without(&CACHES);
         Ok(SourceArgs::of_simulation(
             source,
             &self.trace,
@@ -746,7 +758,7 @@ impl Arguments {
         if self.options.has(Setting::MemoryLike) && !is_unreachable && !has_bytes(settings) {
             let why =
                 "no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
-            terminal::ignored("--memory-like (or --server)", why);
+            terminal::ignored("--memory-like", why);
         }
     }
 
@@ -762,35 +774,40 @@ impl Arguments {
     /// The server whose memory per key counts.
     fn counted_server(&self, plan: &mut Plan) -> anyhow::Result<Option<ServerMemory>> {
         if let Some((name, server)) = self.server()? {
-            replace_memory_like(plan, name, server)?;
+            replace_memory_like(plan, name, server);
             return Ok(Some(server));
         }
-        // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
-        Ok((self.is_workload() && !plan.is_on_memcached()).then(|| server_of(&plan.target).0))
+        // A share of the bytes is one of the names and values in the trace.
+        let counts_payload = self.options.values(Setting::MemoryLike) == [PAYLOAD]
+            || self
+                .sizes()?
+                .iter()
+                .any(|size| matches!(size, Size::OfBytes(_)));
+        if counts_payload {
+            plan.directives
+                .retain(|directive| directive.name != MEMORY_LIKE);
+        }
+        Ok((!counts_payload && !plan.is_on_memcached()).then(|| server_of(&plan.target).0))
     }
 }
 
 /// Makes `--memory-like NAME` count in place of the directive `memory-like` of a workload.
-fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) -> Result<(), BadInput> {
-    if (plan.compared_directives()).any(|one| one.name == MEMORY_LIKE) {
-        let text = "--memory-like: the workload compares servers with `memory-like`; leave --memory-like out";
-        return Err(BadInput(text.to_owned()));
-    }
+fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) {
     plan.directives.retain(|one| one.name != MEMORY_LIKE);
     // Only the directive tells Redis 8.2 from 8.8.
     if server == ServerMemory::Redis82 {
         plan.directives
             .push(Directive::new(MEMORY_LIKE, name.to_ascii_lowercase()));
     }
-    Ok(())
 }
 
 /// Returns the server whose memory per key is most similar to that of a workload's target. A server program is started with
 /// `--version` to find out its version. The text says if that version was not measured.
 fn server_of(target: &Target) -> (ServerMemory, Option<String>) {
     match target {
-        Target::Embedded { .. } | Target::EmbeddedCluster { .. } => (ServerMemory::Embedded, None),
-        Target::Endpoint(_) => (ServerMemory::Redis82, None),
+        Target::Embedded { .. } | Target::EmbeddedCluster { .. } | Target::Endpoint(_) => {
+            (ServerVersion::USUAL.memory(), None)
+        }
         Target::Spawn { program } | Target::SpawnCluster { program, .. } => {
             let version = Command::new(program).arg("--version").output();
             let version = version.map_or(String::new(), |said| {

@@ -24,7 +24,7 @@ use cachebench_targets as targets;
 use cachebench_workload::examples::BuiltIn;
 use cachebench_workload::printed::Logins;
 use cachebench_workload::redis_test::RedisTest;
-use cachebench_workload::{self as workload, Changes, Origin, Resolved, Setting};
+use cachebench_workload::{self as workload, Changes, Resolved};
 use outside_files::OutsideFiles;
 use trace_args::TraceSource;
 use workload_source::WorkloadSource;
@@ -48,7 +48,7 @@ enum Kind {
     Example(&'static BuiltIn, RefCell<Vec<&'static BuiltIn>>),
     Trace(TraceSource),
     /// It was written for options. Errors name these instead of the keys that they have given.
-    Written(Origin, Vec<(&'static str, &'static str)>),
+    Written(Vec<(&'static str, &'static str)>),
 }
 
 impl Source {
@@ -99,17 +99,13 @@ impl Source {
     }
 
     /// The workload `text` that was written for the `options` of a command line, each of which is given by the key that it sets.
-    pub(super) fn written(
-        origin: Origin,
-        text: String,
-        options: Vec<(&'static str, &'static str)>,
-    ) -> Self {
-        Self::new("--print-workload", text, Kind::Written(origin, options))
+    pub(super) fn written(text: String, options: Vec<(&'static str, &'static str)>) -> Self {
+        Self::new("--print-workload", text, Kind::Written(options))
     }
 
     /// The workload of `--keys`, which [`Self::describe`] completes.
     pub(super) fn of_keys() -> Self {
-        Self::written(Origin::Keys, zipf_keys::WORKLOAD.to_owned(), Vec::new())
+        Self::written(zipf_keys::WORKLOAD.to_owned(), Vec::new())
     }
 
     /// See [`zipf_keys::describe`].
@@ -126,30 +122,11 @@ impl Source {
         Self { name, text, kind }
     }
 
-    pub(super) fn origin(&self) -> Origin {
-        match self.kind {
-            Kind::File { .. } | Kind::Example(..) => Origin::File,
-            Kind::Trace(_) => Origin::Trace,
-            Kind::Written(origin, _) => origin,
-        }
-    }
-
     /// The built-in files that an example has needed so far.
     pub(super) fn built_in_files(&self) -> Vec<&'static BuiltIn> {
         match &self.kind {
             Kind::Example(_, used) => used.borrow().clone(),
             _ => Vec::new(),
-        }
-    }
-
-    /// What `options` change in this source.
-    pub(super) fn changes(&self, options: &Options, is_simulated: bool) -> Changes {
-        let origin = self.origin();
-        Changes {
-            origin,
-            edits: options.edits(origin),
-            is_simulated,
-            ..Changes::default()
         }
     }
 
@@ -159,21 +136,19 @@ impl Source {
     ///
     /// [`Problems`](workload::Problems) when the workload is invalid, and [`BadInput`] when its values cannot fit.
     pub(super) fn resolve(&self, changes: &Changes) -> anyhow::Result<Resolved> {
-        // No release has asked the server about the directives that --set gives to --keys.
-        let support = |target: &_, directive: &_| match self.origin() {
-            Origin::Keys => Ok(None),
-            _ => targets::directive_support(target, directive),
-        };
+        if let Kind::Trace(trace) = &self.kind {
+            trace.refuse_unused(changes)?;
+        }
         let resolved = workload::resolve(
             &self.name,
             &self.text,
             changes,
             &|name| self.read_named(name),
-            &support,
+            &targets::directive_support,
         );
         let mut resolved = resolved.map_err(|problems| match &self.kind {
             Kind::File { outside, .. } => outside.hide_in(problems),
-            Kind::Written(_, options) => problems.in_options(options),
+            Kind::Written(options) => problems.in_options(options),
             Kind::Example(..) | Kind::Trace(_) => problems,
         })?;
         let plan = &mut resolved.plan;
@@ -204,18 +179,6 @@ impl Source {
         Ok(resolved)
     }
 
-    /// Like [`Self::resolve`], where releases have ignored `--set`. One that does not fit the source is still no error.
-    pub(super) fn resolve_or_ignore_set(&self, changes: &Changes) -> anyhow::Result<Resolved> {
-        self.resolve(changes).or_else(|error| {
-            let mut others = changes.clone();
-            others.edits.retain(|edit| edit.setting != Setting::Path);
-            let resolved = self.resolve(&others)?;
-            let why = error.to_string();
-            terminal::ignored("--set", why.lines().next().unwrap_or_default());
-            Ok(resolved)
-        })
-    }
-
     /// Reads a file that the workload names. The path starts at the folder of a workload file, and otherwise at the current one.
     fn read_named(&self, name: &str) -> Result<String, String> {
         if let Some(file) = self.built_in(Path::new(name)) {
@@ -240,12 +203,26 @@ impl Source {
     }
 }
 
+/// What `options` change in a workload.
+pub(super) fn changes(options: &Options, is_simulated: bool) -> Changes {
+    Changes {
+        edits: options.edits(),
+        is_simulated,
+        ..Changes::default()
+    }
+}
+
 /// Prints the workload of `resolved` after `comments`. The first one is the command that runs it, if that needs more than the file.
 pub(super) fn print(
     resolved: &Resolved,
     comments: &[String],
     mut logins: Logins,
 ) -> anyhow::Result<Exit> {
+    if !resolved.is_printable {
+        let why = "--print-workload: no file can fix a part of a setting that it compares; leave out the --set or the option that does so";
+        return Err(BadInput(why.to_owned()).into());
+    }
+    terminal::warnings(&resolved.warnings);
     let text = resolved.text(&mut logins);
     // The notes go to stderr too, because stdout is often redirected.
     terminal::warnings(logins.notes());

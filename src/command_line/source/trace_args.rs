@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::workload_source::{is_named_like_a_trace, is_workload};
-use super::{Kind, Source, file_kind};
+use super::file_kind::{self, Input};
+use super::{Kind, Source};
 use crate::command_line::options::Options;
 use crate::command_line::terminal;
 use cachebench_model::plan::{
@@ -14,7 +14,7 @@ use cachebench_support::input::{self, is_stdin};
 use cachebench_traces::Traces;
 use cachebench_traces::trace::recognize;
 use cachebench_workload::trace_workload::{self, Replaying};
-use cachebench_workload::{Edit, Resolved, Setting};
+use cachebench_workload::{Changes, Edit, Resolved, Setting};
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct TraceArgs {
@@ -63,6 +63,32 @@ pub(crate) struct TraceSource {
 }
 
 impl TraceSource {
+    /// Returns an error for an edit of what the trace itself says.
+    pub(crate) fn refuse_unused(&self, changes: &Changes) -> Result<(), BadInput> {
+        let has_all_sizes = match &self.format {
+            TraceFormat::Csv(columns) => columns.size.is_some(),
+            format => matches!(format, TraceFormat::OracleGeneral | TraceFormat::Lcs),
+        };
+        for edit in &changes.edits {
+            let is_of_keys = edit.path.split('.').next() == Some("keys");
+            let why = match edit.setting {
+                Setting::Keys | Setting::KeySize | Setting::Type | Setting::Elements => {
+                    "a trace has its own keys"
+                }
+                Setting::Path if is_of_keys => "a trace has its own keys",
+                Setting::Values if has_all_sizes && !edit.is_default => {
+                    "the trace has the sizes of its values"
+                }
+                _ => continue,
+            };
+            return Err(BadInput(format!(
+                "{}: {why}; leave it out, or change the workload that `cachebench fit` writes for the trace",
+                edit.option
+            )));
+        }
+        Ok(())
+    }
+
     /// Gives `plan` what the text of a workload cannot always hold, such as a path that is no UTF-8.
     pub(crate) fn replayed_by(&self, plan: &mut Plan) {
         plan.change_all(|own| {
@@ -136,30 +162,18 @@ impl TraceArgs {
         own
     }
 
-    /// Whether `first` and the further files are separate traces, and not the logs of one cache.
-    pub(crate) fn are_separate(&self, first: &Path) -> bool {
-        let is_log = |file: &Path| matches!(self.reading.format(file), Ok(TraceFormat::Monitor));
-        // An empty or broken first log must not turn the others into a study.
-        let first_readable = || {
-            std::iter::once(first)
-                .chain(self.more.iter().map(PathBuf::as_path))
-                .find(|file| self.reading.format(file).is_ok())
-        };
-        !self.more.is_empty() && first_readable().is_some_and(|file| !is_log(file))
+    /// What `first` and the further files are.
+    pub(crate) fn input(&self, first: &Path) -> Input {
+        Input::recognize(first, &self.more, &self.reading)
     }
 
     /// Returns a plan that replays a trace in simulated caches.
     pub(crate) fn plan(&self, trace: &Path) -> anyhow::Result<Plan> {
-        Ok(self.resolve(trace, &Options::default(), &[])?.plan)
+        Ok(self.resolve(trace, &Options::default())?.plan)
     }
 
-    /// Like [`Self::plan`], with `options`. The caller applies the `deferred` ones itself.
-    pub(crate) fn resolve(
-        &self,
-        trace: &Path,
-        options: &Options,
-        deferred: &[Setting],
-    ) -> anyhow::Result<Resolved> {
+    /// Like [`Self::plan`], with `options`.
+    pub(crate) fn resolve(&self, trace: &Path, options: &Options) -> anyhow::Result<Resolved> {
         let mut reading = self.reading.clone();
         let mut paths = options.values(Setting::Path).iter();
         let sets_ttl = options.has(Setting::Ttl) || paths.any(|path| path.contains(".ttl"));
@@ -173,22 +187,17 @@ impl TraceArgs {
             reading.on_miss.get_or_insert(OnMiss::Set);
         }
         let source = reading.source(trace, &self.more, Replaying::Simulator)?;
-        let mut changes = source.changes(options, true);
-        changes.defer(deferred);
-        for edit in &changes.edits {
-            if matches!(edit.setting, Setting::Keys | Setting::KeySize)
-                || ["keys.count", "keys.name"].contains(&edit.path.as_str())
-            {
-                terminal::ignored(&edit.option, "a trace has its own keys; leave it out");
-            }
-        }
+        let mut changes = super::changes(options, true);
         // With a template for values, the sizes that the trace does not tell are unknown instead of those of generated values.
-        changes.edits.push(Edit::default(
-            "--values",
-            Setting::Values,
-            "{ template: '{i}' }",
-        ));
-        source.resolve_or_ignore_set(&changes)
+        if !changes
+            .edits
+            .iter()
+            .any(|edit| edit.path.starts_with("values"))
+        {
+            let template = Edit::default("--values", Setting::Values, "{ template: '{i}' }");
+            changes.edits.push(template);
+        }
+        source.resolve(&changes)
     }
 
     pub(crate) fn traces(&self) -> &Traces {
@@ -286,14 +295,10 @@ impl ReadingArgs {
                 "--on-miss is for a trace without a workload, but {} is none; leave it out, or in a workload write `on_miss`",
                 source.display()
             ))),
-            (None, None) if self.trace_format.is_some() => {
-                let why = format!(
-                    "it is for a trace without a workload, but {} is none; leave it out, or in a workload write `format`",
-                    source.display()
-                );
-                terminal::ignored("--trace-format", &why);
-                Ok(())
-            }
+            (None, None) if self.trace_format.is_some() => Err(BadInput(format!(
+                "--trace-format is for a trace without a workload, but {} is none; leave it out, or in a workload write `format`",
+                source.display()
+            ))),
             (None, None) => Ok(()),
         }
     }
@@ -302,21 +307,7 @@ impl ReadingArgs {
         self.trace_format.is_some() || self.time_unit.is_some() || self.on_miss.is_some()
     }
 
-    pub(crate) fn has_known_format(&self, file: &Path) -> bool {
-        self.is_trace(file) && self.format(file).is_ok()
-    }
-
-    /// Whether `file`, which is no valid workload, is meant as a trace.
-    pub(crate) fn is_trace(&self, file: &Path) -> bool {
-        let can_reread = file.is_file() || is_stdin(file);
-        can_reread
-            && !is_workload(file)
-            && (is_named_like_a_trace(file)
-                || self.format(file).is_ok()
-                || file_kind::check(file).is_err())
-    }
-
-    fn format(&self, trace: &Path) -> Result<TraceFormat, BadInput> {
+    pub(super) fn format(&self, trace: &Path) -> Result<TraceFormat, BadInput> {
         if let Some(format) = self.trace_format {
             return Ok(format.into());
         }

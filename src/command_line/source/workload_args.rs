@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::file_kind::Input;
 use super::trace_args::ReadingArgs;
 use super::{Source, outside_files};
 use crate::command_line::options::{self, Options, option_values, shared::TargetArgs};
@@ -9,11 +10,11 @@ use crate::command_line::{exit_code::Exit, terminal};
 use cachebench_model::plan::{Plan, Target};
 use cachebench_planning::steady::auto_warm_up;
 use cachebench_support::input::BadInput;
-use cachebench_support::mask;
+use cachebench_support::{mask, shell};
 use cachebench_traces::Traces;
 use cachebench_workload::printed::Logins;
 use cachebench_workload::trace_workload::Replaying;
-use cachebench_workload::{Changes, Edit, Origin, Resolved, Setting, unused};
+use cachebench_workload::{Changes, Edit, Resolved, Setting};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct WorkloadArgs {
@@ -34,6 +35,11 @@ impl WorkloadArgs {
         &self.reading.traces
     }
 
+    /// What `file` is.
+    pub(crate) fn input(&self, file: &Path) -> Input {
+        Input::recognize(file, &[], &self.reading)
+    }
+
     /// Reads the workload in `file`, or makes one if `file` is a trace, applies the options and validates it.
     ///
     /// # Errors
@@ -41,12 +47,7 @@ impl WorkloadArgs {
     /// [`BadInput`] when the file cannot be read, and [`Problems`](cachebench_workload::Problems) when the workload is
     /// invalid.
     pub(crate) fn load(&self, file: &Path) -> anyhow::Result<Plan> {
-        Ok(self.load_any(file)?.0)
-    }
-
-    /// Like [`Self::load`]. The result also says whether `file` is a trace.
-    pub(crate) fn load_any(&self, file: &Path) -> anyhow::Result<(Plan, bool)> {
-        let (plan, origin) = self.plan(file, &self.servers.target, &[])?;
+        let plan = self.plan(file, &self.servers.target, &[])?;
         if !plan.own_plans().iter().any(|own| own.target.is_external()) {
             let why = "applies only to a server that is already running; add --target redis://HOST:PORT, or remove it";
             // A password shows that the user means to measure another server than this one.
@@ -57,7 +58,7 @@ impl WorkloadArgs {
                 terminal::ignored("--key-prefix", &format!("it {why}"));
             }
         }
-        Ok((plan, origin == Origin::Trace))
+        Ok(plan)
     }
 
     /// Reads the workload for one target of an A/B test. `set` holds the values of `option`, which are for that target only.
@@ -71,24 +72,13 @@ impl WorkloadArgs {
         target: &str,
         (option, set): (&str, &[String]),
     ) -> anyhow::Result<Plan> {
-        let edits: Vec<Edit> = set
-            .iter()
-            .map(|text| Edit::set(option, Setting::LastPath, text))
-            .collect();
-        let (plan, _) = self.plan(file, &[target.to_owned()], &edits)?;
-        for Edit { option, .. } in &edits {
-            // The test would pass a change that it has not measured.
-            if let Some(why) = unused::reason(&plan, option) {
-                return Err(BadInput(format!("{option} would have no effect: {why}")).into());
-            }
-        }
-        Ok(plan)
+        let edits: Vec<Edit> = set.iter().map(|text| Edit::set(option, text)).collect();
+        self.plan(file, &[target.to_owned()], &edits)
     }
 
     /// Prints the workload for `--print-workload`, after the command with the options that it cannot hold.
     pub(crate) fn print(&self, file: &Path, objectives: &[String]) -> anyhow::Result<Exit> {
         let (_, changes, resolved) = self.resolve(file, &self.servers.target, &[])?;
-        unused::warnings(&resolved.plan).for_each(terminal::warning);
         let variable = self.servers.password.variable().map(str::to_owned);
         let mut logins = Logins::default();
         let target = changes.target.as_deref();
@@ -98,9 +88,6 @@ impl WorkloadArgs {
         command += &options::words("--allow", &self.servers.allow);
         command += &options::words("--password-env", variable.as_slice());
         command += &options::words("--objective", objectives);
-        if resolved.plan.searches().next().is_some() {
-            command += &self.options.words(&[Setting::Clients]);
-        }
         super::print(&resolved, &[command], logins)
     }
 
@@ -150,51 +137,44 @@ impl WorkloadArgs {
             .iter()
             .cloned()
             .partition(|name| name == outside_files::PERMISSION);
-        let of_source = |source: Source| {
-            let mut changes = source.changes(&self.options, false);
-            changes.allow.clone_from(&allow);
-            changes.edits.extend_from_slice(further);
-            match targets {
-                [] | [_] => changes.target = targets.first().cloned(),
-                _ => changes.edits.push(Edit::new(
-                    "--target",
-                    Setting::Targets,
-                    targets
-                        .iter()
-                        .map(|text| option_values::quoted(text))
-                        .collect(),
-                )),
-            }
-            if changes.origin == Origin::File && self.options.has(Setting::Speed) {
-                let file = file.display();
-                let why = format!(
-                    "--speed is for a trace without a workload, but {file} is a workload; leave it out, or write `speed` in the workload"
-                );
-                return Err(BadInput(why).into());
-            }
-            let resolved = source.resolve(&changes)?;
-            Ok((source, changes, resolved))
-        };
-        match Source::file(file, !files.is_empty(), self.topology.as_deref()).and_then(of_source) {
-            Ok(found) => Ok(self.reading.refuse_for(file).map(|()| found)?),
-            Err(_) if self.reading.is_trace(file) => {
+        let source = match self.input(file) {
+            Input::Log | Input::Trace | Input::Traces => {
                 let replaying = match targets {
                     [] => Replaying::Embedded,
                     [only] if only == Target::EMBEDDED => Replaying::Embedded,
                     _ => Replaying::OtherServer,
                 };
-                of_source(self.reading.source(file, &[], replaying)?)
+                self.reading.source(file, &[], replaying)?
             }
-            Err(error) => Err(error),
+            Input::Capture => {
+                let file = shell::path(file);
+                let why = format!(
+                    "{file} describes a server, and has no requests to send; `cachebench fit {file}` writes a workload for it"
+                );
+                return Err(BadInput(why).into());
+            }
+            Input::Workload | Input::Results | Input::Unknown => {
+                let source = Source::file(file, !files.is_empty(), self.topology.as_deref())?;
+                self.reading.refuse_for(file)?;
+                source
+            }
+        };
+        let mut changes = super::changes(&self.options, false);
+        changes.allow = allow;
+        changes.edits.extend_from_slice(further);
+        if targets.len() > 1 {
+            let values = targets.iter().map(|text| option_values::quoted(text));
+            changes
+                .edits
+                .push(Edit::new("--target", Setting::Targets, values.collect()));
+        } else {
+            changes.target = targets.first().cloned();
         }
+        let resolved = source.resolve(&changes)?;
+        Ok((source, changes, resolved))
     }
 
-    fn plan(
-        &self,
-        file: &Path,
-        targets: &[String],
-        further: &[Edit],
-    ) -> anyhow::Result<(Plan, Origin)> {
+    fn plan(&self, file: &Path, targets: &[String], further: &[Edit]) -> anyhow::Result<Plan> {
         let (source, mut changes, resolved) = self.resolve(file, targets, further)?;
         let mut plan = auto_warm_up::for_run(resolved.plan);
         // The number of `new` keys follows from the lengths of the phases, and a run keeps a count for each key.
@@ -230,6 +210,6 @@ impl WorkloadArgs {
                 self.servers.password.apply(endpoint);
             }
         });
-        Ok((plan, changes.origin))
+        Ok(plan)
     }
 }

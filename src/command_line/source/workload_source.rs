@@ -70,14 +70,6 @@ pub(crate) fn is_workload(source: &Path) -> bool {
     }
 }
 
-/// Whether `file` is named like a table or a log, and is no workload in spite of that.
-pub(crate) fn is_named_like_a_trace(file: &Path) -> bool {
-    let endings = [
-        "csv", "tsv", "txt", "log", "jsonl", "gz", "zst", "xz", "bz2",
-    ];
-    has_ending(file, &endings) && !begins_like_a_workload(file)
-}
-
 pub(crate) fn has_ending(file: &Path, endings: &[&str]) -> bool {
     let ending = file.extension().unwrap_or_default();
     endings
@@ -85,7 +77,7 @@ pub(crate) fn has_ending(file: &Path, endings: &[&str]) -> bool {
         .any(|known| ending.eq_ignore_ascii_case(known))
 }
 
-fn begins_like_a_workload(file: &Path) -> bool {
+pub(super) fn begins_like_a_workload(file: &Path) -> bool {
     trace::is_workload(begin_of(file).lines().map(str::as_bytes)) || is_json_workload(file)
 }
 

@@ -165,9 +165,9 @@ pub(crate) fn warnings(texts: impl IntoIterator<Item = impl AsRef<str>>) {
     texts.into_iter().for_each(|text| warning(text.as_ref()));
 }
 
-/// Warns of an option that has no effect. This is no error, because the result is still true, and scripts may rely on the exit code.
+/// Warns of an option that cannot change any figure. One that could is applied, or is an error.
 pub(super) fn ignored(option: &str, why: &str) {
-    warning(&cachebench_workload::unused::warning(option, why));
+    warning(&format!("{option} is ignored: {why}"));
 }
 
 /// Prints an error with its causes to stderr. Every problem of a workload is printed as an error of its own.

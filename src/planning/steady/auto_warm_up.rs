@@ -18,11 +18,7 @@ const WAIT_MAX_S: f64 = 3600.0;
 pub fn for_run(mut plan: Plan) -> Plan {
     if plan.phases.iter().any(|phase| phase.lasts_until_steady) {
         plan.change_all(|own| {
-            let server = Some(if !own.target.is_external() && !own.target.is_spawned() {
-                ServerMemory::Embedded
-            } else {
-                ServerVersion::USUAL.memory()
-            });
+            let server = Some(ServerVersion::USUAL.memory());
             let settings = variants::of_workload(own, server).unwrap_or_default();
             let warnings = resolve(own, &settings, server, true);
             own.warnings.extend(warnings);

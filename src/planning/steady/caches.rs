@@ -18,8 +18,6 @@ pub struct Caches<'a> {
     pub settings: &'a [CacheSetting],
     /// Whose memory counts where neither a size in bytes nor `memory-like` says it.
     pub server: Option<ServerMemory>,
-    /// Whether a size in keys counts only those that have not expired, as in a library. A server keeps expired keys until it finds them.
-    pub counts_living_keys: bool,
 }
 
 impl<'a> Caches<'a> {
@@ -28,7 +26,6 @@ impl<'a> Caches<'a> {
             plan,
             settings,
             server,
-            counts_living_keys: false,
         }
     }
 
@@ -61,18 +58,13 @@ impl<'a> Caches<'a> {
         setting: CacheSetting,
         traffic: &'t SteadyTraffic,
     ) -> Miniature<'t> {
-        let miniature = steady_caches::miniature(
+        steady_caches::miniature(
             self.plan,
             variant,
             setting,
             self.server(variant),
             &traffic.patterns,
-        );
-        if self.counts_living_keys && matches!(setting.size, CacheSize::Keys(_)) {
-            miniature.without_expired_keys()
-        } else {
-            miniature
-        }
+        )
     }
 
     /// Does `work` for each variant, on all cores.

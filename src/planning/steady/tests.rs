@@ -30,7 +30,6 @@ fn caches_with_millions_of_keys_have_their_known_hit_ratios() {
         let plan = cachebench_workload::parse(&yaml).unwrap();
         let found = computed::hit_ratio(
             Caches {
-                counts_living_keys: false,
                 plan: &plan,
                 settings: &setting(policy, capacity),
                 server: None,
@@ -61,7 +60,6 @@ fn remark(plan: &Plan) -> Option<(Relation, Option<f64>)> {
         unsteady::mark(&mut recording, answered, |variant| {
             Some((
                 Caches {
-                    counts_living_keys: false,
                     plan,
                     settings: &settings,
                     server: None,
@@ -121,7 +119,6 @@ fn rare_large_values_make_a_steady_hit_ratio_uncertain() {
             server: None,
         };
         let caches = Caches {
-            counts_living_keys: false,
             plan: &cachebench_workload::parse(&yaml).unwrap(),
             settings: &setting("allkeys-lru", 0).map(|setting| CacheSetting { size, ..setting }),
             server: None,

@@ -79,14 +79,6 @@ pub enum NeverSteady {
 }
 
 impl Miniature<'_> {
-    #[must_use]
-    pub fn without_expired_keys(self) -> Self {
-        Self {
-            cycle: None,
-            ..self
-        }
-    }
-
     fn room(&self) -> f64 {
         match self.setting.size {
             CacheSize::Keys(keys) => keys as f64,

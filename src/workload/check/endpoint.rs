@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use crate::changes::Origin;
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
@@ -55,7 +54,7 @@ pub(super) fn endpoint(written: &Endpoint, cx: &Context<'_>) -> Option<plan::End
 
 /// Gives the server from the command line the settings of the `endpoint` in the file that its URL does not replace.
 /// Permissions are not among them, because they were given for another server.
-pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint, origin: Origin) {
+pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint, shares_tls: bool) {
     option.cluster =
         written.cluster && !matches!(option.deployment.servers, plan::Servers::Sentinel(_));
     option.protocol = written.protocol;
@@ -72,7 +71,7 @@ pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint, ori
         (option.address.clone(), written.address.clone()),
         (Address::Tcp { host, .. }, Address::Tcp { host: other, .. }) if host == other
     );
-    if (is_same_host || origin == Origin::Tool)
+    if (is_same_host || shares_tls)
         && option.tls == Tls::On(Box::default())
         && written.tls != Tls::Off
     {

@@ -2,7 +2,7 @@
 
 use super::compare::parts_of_label;
 use crate::context::Context;
-use crate::directives::{POLICIES, POLICY, as_servers_read};
+use crate::directives::as_servers_read;
 use crate::expression;
 use crate::from_yaml::Spanned;
 use crate::syntax::{Expect, Workload};
@@ -21,10 +21,7 @@ pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -
                 let (variants, text) = match text.split_once(": ") {
                     Some((variant, text)) => {
                         let variant = Spanned::new(span, variant.to_owned());
-                        (
-                            variants(&variant, &plan.variants, workload, cx),
-                            text.trim_start(),
-                        )
+                        (variants(&variant, &plan.variants, cx), text.trim_start())
                     }
                     None => ((0..plan.variants.len()).collect(), text.as_str()),
                 };
@@ -33,7 +30,7 @@ pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -
             }
             Some((Expect::In(entries), _)) => {
                 for (variant, text) in &entries.0 {
-                    let variants = variants(variant, &plan.variants, workload, cx);
+                    let variants = variants(variant, &plan.variants, cx);
                     expectations.extend(expectation(text, &variants, plan, cx));
                 }
             }
@@ -56,34 +53,26 @@ pub(super) fn stop_conditions(workload: &Workload, plan: &Plan, cx: &Context<'_>
     valid
 }
 
-/// Whether `label` is that of a policy or a size, and the command line has given others.
-fn is_replaced(label: &str, workload: &Workload) -> bool {
-    let setting = match label.split_once(' ') {
-        Some((setting @ ("capacity" | "maxmemory"), _)) => setting,
-        _ if POLICIES.contains(&as_servers_read(POLICY, label).as_str()) => POLICY,
-        _ => return false,
-    };
-    let compared = workload.compare.value().0;
-    compared.iter().any(|(name, values)| {
-        name.value() == setting && values.span().is_some_and(|span| span.source > 0)
-    })
+/// Whether `label` belongs to an entry of `compare` that the command line has changed.
+fn is_replaced(label: &str, cx: &Context<'_>) -> bool {
+    let setting = label.split_once(' ').map(|(setting, _)| setting);
+    // A label of one word is the value of any directive, or the name of a target.
+    let mut replaced = cx.replaced_entries.iter();
+    replaced.any(|name| setting.is_none_or(|setting| name.ends_with(setting)))
 }
 
 /// The indices of the variants to which an expectation applies. `name` is the label of a variant, or one of the
 /// compared values, such as `allkeys-lru`.
-fn variants(
-    name: &Spanned<String>,
-    all: &[Variant],
-    workload: &Workload,
-    cx: &Context<'_>,
-) -> Vec<usize> {
+fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<usize> {
     let Some((name, span)) = name.get() else {
         return Vec::new();
     };
+    // `--capacity` takes the place of a compared `maxmemory`.
+    let as_capacity = name.replacen("maxmemory ", "capacity ", 1);
     let has_name = |variant: &Variant| {
         let mut directives = variant.directives.iter();
         variant.label == *name
-            || parts_of_label(variant).any(|part| part == name)
+            || parts_of_label(variant).any(|part| part == name || part == as_capacity)
             || directives.any(|one| {
                 let value = name.strip_prefix(one.name.as_str()).unwrap_or(name);
                 one.value == as_servers_read(&one.name, value.trim_start())
@@ -92,7 +81,7 @@ fn variants(
     let found: Vec<usize> = (0..all.len())
         .filter(|index| has_name(&all[*index]))
         .collect();
-    if found.is_empty() && span.source == 0 && is_replaced(name, workload) {
+    if found.is_empty() && span.source == 0 && is_replaced(name, cx) {
         cx.warn(format!("the expectations for `{name}` are not checked, because the command line leaves this variant out"));
     } else if found.is_empty() {
         let mut known: Vec<&str> = all.iter().flat_map(parts_of_label).collect();

@@ -75,7 +75,7 @@ pub(super) fn apply(load: &mut Load, ttls: &[Ttl], spaces: &[Space], span: Span,
 
 /// Reports a `ttl` that no key gets.
 pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
-    if cx.compares_ttl || cx.problems.count() > 0 {
+    if cx.problems.count() > 0 {
         return;
     }
     for (index, written) in written(workload).iter().enumerate() {

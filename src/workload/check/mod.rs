@@ -140,7 +140,7 @@ fn complete(
     target::set_policy(plan, workload, cx);
     key_ttl::check(plan, workload, cx);
     deployment::check(plan, servers, workload, cx);
-    target::set_nominal_rate(plan, workload);
+    target::set_nominal_rate(plan, workload, cx);
     traffic.keep(plan);
     cycle::keep(plan, workload, cx);
     value_options::keep(plan, workload, cx);

@@ -639,9 +639,6 @@ impl Mix<'_> {
                 );
                 self.report(span.unwrap_or_default(), message);
             }
-            // A compared `ttl` is written into all phases, including those that only read.
-            (Some(_), None)
-                if self.cx.compares_ttl && self.list.iter().all(Operation::only_reads) => {}
             (Some(span), None) if self.has_ttl => {
                 let write = self.list.iter().find(|one| one.effect == Effect::Write);
                 let cure = write.map_or("add the operation `set`".to_owned(), ttl::advice);

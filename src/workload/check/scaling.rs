@@ -47,12 +47,10 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         Some((Target::Map(TargetMap::Endpoint(_)), _))
     ) {
         for plan::Directive { name, .. } in plan.directives.drain(..) {
-            if let Some(span) = cx.given_for_target(&name) {
-                cx.unused.report(
-                    span,
-                    "with `scale` a running server keeps its configuration; remove it",
-                );
-            }
+            cx.refuse_given(
+                &name,
+                "with `scale` a running server keeps its configuration; remove it",
+            );
         }
     }
     plan.capacity = plan::Capacity::AsConfigured;

@@ -149,7 +149,7 @@ fn give_connections(plan: &mut Plan, index: usize, cx: &Context<'_>) {
     let Some(Action::Load(load)) = plan.phases.get_mut(index).map(|phase| &mut phase.action) else {
         return;
     };
-    load.clients = cx.clients.unwrap_or(CLIENTS);
+    load.clients = CLIENTS;
     if load.operations.iter().all(|one| one.follow.is_none()) {
         load.pipeline = PIPELINE;
     }

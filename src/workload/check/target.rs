@@ -96,16 +96,27 @@ pub(super) fn target(
     }
 }
 
-/// Adds the setting `policy` to the directives. One from the command line replaces that of the target.
+/// Adds the setting `policy` to the directives, or the one that a `capacity` implies.
 pub(super) fn set_policy(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let is_policy = |directive: &Directive| directive.name == directives::POLICY;
     let Some(span) = workload.policy.span() else {
+        // A full server would refuse writes, which is hardly what a size asks about. A running server keeps its own policy.
+        let is_ours = cx.is_simulated || !plan.target.is_external();
+        if plan.capacity != plan::Capacity::AsConfigured
+            && is_ours
+            && !plan.is_on_memcached()
+            && !plan.all_directives().any(is_policy)
+        {
+            plan.directives
+                .push(Directive::new(directives::POLICY, directives::USUAL_POLICY));
+        }
         return;
     };
-    let is_policy = |one: &Directive| one.name == directives::POLICY;
+    // A compared target can have its own policy, which the command line replaces.
     if span.source == 0 && plan.directives.iter().any(is_policy) {
         cx.report(span, "`policy` and the `maxmemory-policy` in `target` both set the eviction policy; remove one of them");
     }
-    plan.directives.retain(|one| !is_policy(one));
+    plan.directives.retain(|directive| !is_policy(directive));
     let name = Spanned::new(span, directives::POLICY.to_owned());
     plan.directives.extend(directives::directive(
         &name,
@@ -115,19 +126,33 @@ pub(super) fn set_policy(plan: &mut Plan, workload: &Workload, cx: &Context<'_>)
     ));
 }
 
-/// Sets the rate of a virtual clock: that of the workload, or else the assumed one.
-pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload) {
-    if !plan.target.has_virtual_clock() {
-        return;
-    }
+/// Sets the rate of a virtual clock: that of the workload, or else the assumed one. A simulation has such a clock for any target.
+pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let given = match workload.target.get() {
         Some((Target::Map(TargetMap::Embedded(settings)), _)) => settings.nominal_rate.get(),
+        Some((Target::Map(TargetMap::EmbeddedCluster(settings)), _)) => settings.nominal_rate.get(),
         _ => None,
     };
-    if given.is_some() {
+    let has_virtual_clock = plan.target.has_virtual_clock();
+    let Some((rate, span)) = given else {
+        plan.nominal_rate = has_virtual_clock.then(|| nominal_rate::assumed(plan));
+        return;
+    };
+    if has_virtual_clock || cx.is_simulated {
         plan.rate_source = RateSource::Workload;
+        plan.nominal_rate = Some(rate.0);
+        return;
     }
-    plan.nominal_rate = Some(given.map_or_else(|| nominal_rate::assumed(plan), |(rate, _)| rate.0));
+    // `--target` replaces the clock with the server. Only the keys that would expire make that another experiment.
+    let is_closed_loop = plan
+        .loads()
+        .any(|load| load.reads() && !load.is_open_loop());
+    let is_meaningless = is_closed_loop && nominal_rate::expires_at(plan, rate.0);
+    if (plan.target.is_cluster() && cx.target.is_none()) || (cx.target.is_some() && is_meaningless)
+    {
+        cx.report(span, "`nominal_rate` needs the virtual clock of a single embedded server; give the phases a `rate` instead, and \
+            remove `nominal_rate`");
+    }
 }
 
 /// Notes in the plan the permissions of its server that an endpoint has no field for.
@@ -155,7 +180,7 @@ fn replaced(
 ) -> plan::Target {
     match (written, &mut option) {
         (plan::Target::Endpoint(written), plan::Target::Endpoint(option)) => {
-            inherit(option, written, cx.origin);
+            inherit(option, written, cx.shares_tls);
         }
         // Events are checked before a server can be asked whether it is a cluster.
         (_, plan::Target::Endpoint(option))
@@ -371,7 +396,7 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
     }
 }
 
-/// Warns of values of `--set` for another kind of target than the one that the command line names.
+/// Reports values of `--set` for another kind of target than the one that the command line names.
 fn check_given_settings(plan: &Plan, cx: &Context<'_>) {
     let has_clock = matches!(plan.target, plan::Target::Embedded { .. });
     let has_size = plan.target.cluster_size().is_some();
@@ -383,12 +408,10 @@ fn check_given_settings(plan: &Plan, cx: &Context<'_>) {
         ("servers", has_size),
     ];
     for (name, _) in settings.iter().filter(|(_, has)| is_replaced && !has) {
-        if let Some(span) = cx.given_for_target(name) {
-            cx.unused.report(
-                span,
-                format!("the server on the command line takes no `{name}`; remove it"),
-            );
-        }
+        cx.refuse_given(
+            name,
+            &format!("the server on the command line takes no `{name}`; remove it"),
+        );
     }
 }
 

@@ -1,6 +1,7 @@
 //! One compared setting of the load or the target: its values, their labels, and the places in a workload at which they are written.
 
 use crate::edits::places::{self, map_of, write_capacity};
+use crate::edits::precedence::{latest_source, write_below};
 use crate::from_yaml::{FromText, ProblemList};
 use crate::paths::{field, put};
 use crate::problem::Span;
@@ -17,6 +18,8 @@ pub(crate) struct Combination {
     pub(crate) tree: Node,
     /// A target that is given by its name or URL. It has the effect of `--target`.
     pub(crate) target: Option<(String, Span)>,
+    /// Whether the command line has fixed a part of what the compared values would change. No file can say that.
+    pub(crate) has_later_values: bool,
 }
 
 pub(super) struct Entry {
@@ -132,10 +135,13 @@ impl Entry {
         };
         let written = match self.name.as_str() {
             Dimension::TARGET => write_target(node, combination),
-            name => places::write_compared(name, node, &mut combination.tree),
+            name => write_below(latest_source(node), &mut combination.tree, |tree| {
+                places::write_compared(name, node, tree)
+            }),
         };
-        if let Err(message) = written {
-            problems.report(node.span, message);
+        match written {
+            Ok(has_later_values) => combination.has_later_values |= has_later_values,
+            Err(message) => problems.report(node.span, message),
         }
     }
 }
@@ -235,7 +241,7 @@ pub(super) fn unmasked_label(node: &Node) -> Option<String> {
     }
 }
 
-pub(crate) fn target_in(node: &Node) -> Option<Target> {
+fn target_in(node: &Node) -> Option<Target> {
     if let Some(inner) = field(node, Dimension::TARGET) {
         return target_in(inner);
     }
@@ -253,14 +259,21 @@ pub(crate) fn target_in(node: &Node) -> Option<Target> {
     Target::from_text(&text).ok()
 }
 
-/// A name or a URL keeps the directives of the workload's `target`, and a map replaces it as a whole.
-fn write_target(node: &Node, combination: &mut Combination) -> Result<(), String> {
+/// A name or a URL keeps the directives of the workload's `target`, and a map keeps only those from later sources. Returns whether
+/// such a source has changed what `node` says.
+fn write_target(node: &Node, combination: &mut Combination) -> Result<bool, String> {
+    let source = latest_source(node);
+    let mut has_later_values = false;
     let target = field(node, Dimension::TARGET);
     if let (Some(_), Content::Map(entries)) = (target, &node.content) {
         for (key, value) in entries {
             match key.text().unwrap_or_default() {
                 Dimension::TARGET => {}
-                Dimension::CAPACITY => write_capacity(value, &mut combination.tree)?,
+                Dimension::CAPACITY => {
+                    has_later_values = write_below(source, &mut combination.tree, |tree| {
+                        write_capacity(value, tree)
+                    })?;
+                }
                 other => {
                     return Err(words::unknown(
                         "setting of a compared target",
@@ -272,9 +285,21 @@ fn write_target(node: &Node, combination: &mut Combination) -> Result<(), String
         }
     }
     let target = target.unwrap_or(node);
-    match target.text() {
-        Some(text) => combination.target = Some((text.to_owned(), target.span)),
-        None => put(&mut combination.tree, Dimension::TARGET, target.clone()),
+    if let Some(text) = target.text() {
+        combination.target = Some((text.to_owned(), target.span));
+        return Ok(has_later_values);
     }
-    Ok(())
+    let tree = &mut combination.tree;
+    let written = places::target_settings(tree, node.span);
+    let mut later = written.map_or(Vec::new(), |(_, settings)| settings.entries().to_vec());
+    later.retain(|(_, value)| latest_source(value) > source);
+    put(tree, Dimension::TARGET, target.clone());
+    for (key, value) in &later {
+        let name = key.text().unwrap_or_default();
+        let (_, settings) = places::target_settings(tree, node.span).ok_or_else(|| {
+            format!("this server is already running, so it cannot get the `{name}` of the command line; remove one of the two")
+        })?;
+        put(settings, name, value.clone());
+    }
+    Ok(has_later_values || !later.is_empty())
 }

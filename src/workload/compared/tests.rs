@@ -151,19 +151,19 @@ fn the_rules_of_a_setting_hold_for_each_of_its_values() {
 fn the_command_line_replaces_compared_values() {
     let overrides = Changes {
         edits: vec![
-            Edit::set("--set", Setting::Path, "phases.*.pipeline=7"),
+            Edit::set("--set", "phases.*.pipeline=7"),
             Edit::new("--clients", Setting::Clients, vec!["3".to_owned()]),
         ],
         ..Changes::default()
     };
     let text = format!("{PHASES}compare: {{ clients: [1, 2], pipeline: [1, 2] }}");
     let plan = load("w.yaml", &text, &overrides).unwrap();
-    assert_eq!(labels(&plan), ["run"]);
+    assert_eq!(labels(&plan), ["clients 3"]);
     assert!(
         plan.loads()
             .all(|load| (load.clients, load.pipeline) == (3, 7))
     );
-    assert_eq!(plan.ignored_settings.len() + plan.warnings.len(), 2);
+    assert!(matches!(&plan.warnings[..], [only] if only.starts_with("`pipeline` is not compared")));
 }
 
 #[test]

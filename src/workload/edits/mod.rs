@@ -1,185 +1,213 @@
 //! The options of a command line as edits of a workload's tree. The edited tree is checked like a file, so a setting has the same meaning
 //! and the same limits, whether it comes from the file, from `--set` or from an option of its own.
 //!
-//! [`stages`] says in which order the edits are applied, and [`places`] where each setting is written.
+//! [`places`] says where each setting is written, and [`precedence`] which of two values counts.
 
 pub(super) mod places;
-mod stages;
+pub(super) mod precedence;
 #[cfg(test)]
 mod tests;
 
-use crate::changes::{Changes, Edit};
-use crate::compared::name_of_entry;
-use crate::given::Given;
+use crate::changes::{Changes, Edit, Setting};
+use crate::compared::{self, name_of_entry};
 use crate::loader::Loader;
-use crate::paths::{self, EVERY_PHASE, MEASURED_PHASES, child};
-use crate::problem::{Problem, Span};
-use crate::unused;
+use crate::paths::{self, child, field};
+use crate::problem::Span;
 use crate::yaml::{self, Content, Node};
 use cachebench_model::plan::compared::Dimension;
 use places::COMPARE;
-use stages::Stage;
+use precedence::{latest_source, set_for, value_spans, write_below};
 
-/// An edit with the position of its values among the sources.
-pub(crate) struct Applied {
-    pub(crate) edit: Edit,
-    pub(crate) span: Span,
-    stage: Stage,
+/// An edit with its values as a tree.
+struct Parsed<'a> {
+    edit: &'a Edit,
+    /// The position of its whole text.
+    span: Span,
+    node: Node,
 }
 
-impl Applied {
-    pub(crate) fn is_default(&self) -> bool {
-        self.edit.is_default
-    }
-
-    /// Whether this is a `--set` for a setting that the `option` gives too.
-    fn is_rival_of(&self, option: &Self) -> bool {
-        let keys = stages::rival_keys(option.edit.setting);
-        option.stage == Stage::AfterSet
-            && self.edit.values.iter().any(|value| !value.is_empty())
-            && self.edit.path.split('.').any(|step| keys.contains(&step))
-    }
+/// The warning for an `option` whose setting a `--set` gives too.
+pub fn overridden(option: &str) -> String {
+    format!("{option} and --set give the same setting, and --set wins; remove one of the two")
 }
 
 impl Loader {
-    /// Returns the edits in the order of their settings.
-    pub(crate) fn apply(&mut self, changes: &Changes, tree: &mut Node) -> Vec<Applied> {
-        let mut edits = changes.edits.clone();
-        edits.extend(stages::implied_policy(changes));
-        edits.sort_by_key(|edit| (edit.setting, !edit.is_default));
-        let register = |edit: Edit| Applied {
-            span: self.option(edit.option.clone(), places::text(&edit.values)),
-            stage: stages::stage(changes.origin, &edit),
-            edit,
-        };
-        let all: Vec<Applied> = edits.into_iter().map(register).collect();
-        let mut ordered: Vec<&Applied> = all.iter().collect();
-        ordered.sort_by_key(|one| one.stage);
-        // The entries of `compare` to which an option gives one value, each with that option.
-        let mut fixed = Vec::new();
-        if changes.target.is_some() {
-            fixed.push((Dimension::TARGET.to_owned(), "--target"));
+    /// Writes the edits into `tree`, and returns the settings whose defaults are in effect.
+    pub(crate) fn apply(&mut self, changes: &Changes, tree: &mut Node) -> Vec<Setting> {
+        let written = tree.clone();
+        let edits = self.parse_edits(&changes.edits);
+        let (options, sets) =
+            edits.split_at(edits.partition_point(|parsed| parsed.edit.setting != Setting::Path));
+        // A path of --set leads through the tree that the options have made. Only a path to the embedded server needs it unchanged.
+        let names_embedded = |set: &Parsed| set.edit.path.starts_with("target.embedded.");
+        for option in options {
+            let waits = option.edit.setting == Setting::Masters && sets.iter().any(names_embedded);
+            if !sets.is_empty() && !waits {
+                // The second pass reports the problems that the sets do not solve.
+                let _ = write_below(usize::MAX, tree, |tree| option.write(tree, changes));
+            }
         }
-        for one in ordered {
-            if self.is_left_out(one, &all, tree, changes) {
+        for set in sets {
+            if let Err(message) = set.write(tree, changes) {
+                self.problems.report(set.span, message);
+            }
+        }
+        // A set can replace a whole map, as `keys=1M` does, without giving the settings that options have written into it.
+        let defaults = self.write_options(options, tree, changes);
+        for set in sets.iter().filter(|set| set.edit.is_removal()) {
+            // It finds nothing to remove unless an option has written the setting again.
+            let _ = write_below(set.span.source, tree, |tree| set.write(tree, changes));
+        }
+        precedence::remove_earlier_places(tree);
+        self.refuse_unused(sets, tree, changes);
+        self.tidy_compare(tree, changes);
+        self.note_replaced_entries(&written, tree);
+        defaults
+    }
+
+    /// Numbers the `edits` in the order of their precedence, without those that another one replaces as a whole.
+    fn parse_edits<'a>(&mut self, edits: &'a [Edit]) -> Vec<Parsed<'a>> {
+        let mut ordered: Vec<&Edit> = edits.iter().collect();
+        ordered.sort_by_key(|edit| edit.setting);
+        let mut parsed = Vec::new();
+        for edit in ordered {
+            let is_typed = |other: &Edit| other.setting == edit.setting && !other.is_default;
+            if edit.is_default && edits.iter().any(is_typed) {
                 continue;
             }
-            let before = Given::all_in(tree);
-            match self.write(one, tree, changes) {
-                Ok(name) => fixed.extend(name.map(|name| (name, one.edit.option.as_str()))),
+            if set_for(edit.setting, edits).is_some() {
+                self.warn_of_overridden(edit);
+                continue;
+            }
+            let text = places::text(&edit.values);
+            let span = self.option(edit.option.clone(), text.clone());
+            match yaml::read(&text, span.source) {
+                Ok(node) => parsed.push(Parsed { edit, span, node }),
                 Err(problem) => self.problems.add(problem),
             }
-            self.warn_of_lost(one, &all, [&before, &Given::all_in(tree)]);
         }
-        self.tidy_compare(tree, &fixed);
-        all
+        parsed
     }
 
-    fn is_left_out(
+    /// Writes the `options` wherever no `--set` has given a value, and returns the settings whose defaults are in effect.
+    fn write_options(
         &mut self,
-        one: &Applied,
-        all: &[Applied],
-        tree: &Node,
-        changes: &Changes,
-    ) -> bool {
-        if let Some(option) = all.iter().find(|option| one.is_rival_of(option)) {
-            self.warn_of_replaced(one, &option.edit.option);
-            // An option without values replaces the setting in the plan.
-            return !option.edit.values.is_empty();
-        }
-        if one.stage != Stage::IfAbsent {
-            return one.edit.values.is_empty();
-        }
-        if let Some(present) = places::find(tree, one.edit.setting) {
-            let option = self.sources[present.span.source].name.clone();
-            self.warn_of_replaced(one, &option);
-            return true;
-        }
-        one.edit.values.is_empty()
-            || one.edit.is_default && !stages::takes_default(one.edit.setting, tree, changes)
-    }
-
-    /// Returns the entry of `compare` that the edit replaces, if it does so.
-    fn write(
-        &self,
-        one: &Applied,
+        options: &[Parsed],
         tree: &mut Node,
         changes: &Changes,
-    ) -> Result<Option<String>, Problem> {
-        let Applied { edit, span, stage } = one;
-        let problem = |message| Problem::new(*span, message);
-        if edit.has_path() && edit.path.is_empty() {
-            return Err(problem(
-                "the path or the value is missing; write PATH=VALUE, as in --set keys.count=1M or --set phases.mix.rate=10k/s".to_owned(),
-            ));
+    ) -> Vec<Setting> {
+        let last_option = options.last().map_or(0, |option| option.span.source);
+        let mut defaults = Vec::new();
+        for option in options {
+            let Parsed { edit, span, .. } = option;
+            let result = write_below(last_option, tree, |tree| option.write(tree, changes));
+            match result {
+                Ok(true) => self.warn_of_overridden(edit),
+                Err(message) if !option.is_in(tree) && !edit.is_default => {
+                    self.problems.report(*span, message);
+                }
+                _ if edit.is_default && option.is_in(tree) => defaults.push(edit.setting),
+                _ => {}
+            }
         }
-        let node = yaml::read(&self.sources[span.source].text, span.source)?;
-        if edit.has_path() && edit.values.len() > 1 {
-            paths::set_compared(tree, &edit.path, node).map_err(problem)?;
-            return Ok(None);
-        } else if edit.has_path() {
-            paths::set(tree, &edit.path, node, *span).map_err(problem)?;
-            let of_phases = [EVERY_PHASE, MEASURED_PHASES]
-                .into_iter()
-                .find_map(|prefix| edit.path.strip_prefix(prefix));
-            let of_keys = edit
-                .path
-                .starts_with(Dimension::OF_KEYS)
-                .then_some(edit.path.as_str());
-            return Ok(of_phases.or(of_keys).map(str::to_owned));
-        }
-        let name = places::write(edit, (node, *span), tree, changes).map_err(problem)?;
-        Ok(name.filter(|_| *stage == Stage::AfterSet))
+        defaults
     }
 
-    /// A `--set` may replace another one without a warning, as a later line of a configuration file does.
-    fn warn_of_lost(&mut self, one: &Applied, all: &[Applied], [before, after]: [&[Given]; 2]) {
-        for other in all
-            .iter()
-            .filter(|other| !(one.edit.has_path() && other.edit.has_path()))
-        {
-            let is_in = |values: &[Given]| {
-                values
-                    .iter()
-                    .any(|value| value.span.source == other.span.source)
-            };
-            if is_in(before) && !is_in(after) {
-                self.warn_of_replaced(other, &one.edit.option);
+    fn warn_of_overridden(&mut self, edit: &Edit) {
+        if !edit.is_default {
+            self.warnings.push(overridden(&edit.option));
+        }
+    }
+
+    /// Reports the `sets` whose values no variant would get.
+    fn refuse_unused(&self, sets: &[Parsed], tree: &Node, changes: &Changes) {
+        let address = precedence::address_span(tree);
+        let values = field(tree, Dimension::VALUES).map(latest_source);
+        for Parsed { span, .. } in sets {
+            if changes.target.is_some() && address.is_some_and(|at| at.source == span.source) {
+                let message = "the command line names another server; remove one of the two";
+                self.problems.report(*span, message);
+            }
+            if values == Some(span.source) && places::has_values_in_each_space(tree) {
+                let message = "each key space has its own `values`; name one, as in --set keys.NAME.values=2kb, or write --values";
+                self.problems.report(*span, message);
             }
         }
     }
 
-    /// One option can have several edits, and is not ignored if one of them replaces another.
-    fn warn_of_replaced(&mut self, lost: &Applied, option: &str) {
-        if !lost.edit.is_default && lost.edit.option != option {
-            self.warnings.push(unused::warning(
-                &lost.edit.option,
-                &unused::replaced_by(option),
-            ));
-        }
-    }
-
-    /// Removes the entries that are `fixed` or were set to nothing, and puts the new ones into the order of their options.
-    fn tidy_compare(&mut self, tree: &mut Node, fixed: &[(String, &str)]) {
+    /// Removes the entries whose setting a later source has fixed, and puts the new ones into the order of their options.
+    fn tidy_compare(&mut self, tree: &mut Node, changes: &Changes) {
+        let address = precedence::address_span(tree).map_or(0, |span| span.source);
+        let mut rest = tree.clone();
+        paths::remove(&mut rest, COMPARE);
         let spaces = places::spaces(tree);
         let Some(Content::Map(entries)) = child(tree, COMPARE).map(|node| &mut node.content) else {
             return;
         };
-        let count = entries.len();
         entries.retain(|(key, values)| {
-            if values.content == Content::Nothing && values.span.source > 0 {
-                return false;
-            }
-            let name = name_of_entry(key.text().unwrap_or_default(), &spaces);
-            let Some((name, option)) = fixed.iter().find(|(fixed, _)| Some(fixed) == name.as_ref()) else {
+            let Some(name) = name_of_entry(key.text().unwrap_or_default(), &spaces) else {
                 return true;
             };
-            self.warnings.push(format!("{option} replaces the values of `{name}` in `compare`; to compare them, leave {option} out"));
-            false
+            let is_fixed = if name == Dimension::TARGET {
+                changes.target.is_some() || address > latest_source(values)
+            } else {
+                compared::is_overridden(&name, values, &rest)
+            };
+            if is_fixed {
+                self.warnings.push(format!(
+                    "`{name}` is not compared, because the command line gives it one value"
+                ));
+            }
+            !is_fixed
         });
         entries.sort_by_key(|(key, _)| key.span.source);
-        if entries.is_empty() && count > 0 {
+        if entries.is_empty() && !changes.edits.is_empty() {
             paths::remove(tree, COMPARE);
         }
     }
+
+    fn note_replaced_entries(&mut self, written: &Node, edited: &Node) {
+        let kept = field(edited, COMPARE).map_or(&[][..], Node::entries);
+        for entry in field(written, COMPARE).map_or(&[][..], Node::entries) {
+            if !kept.contains(entry) {
+                let name = crate::directives::full_name(entry.0.text().unwrap_or_default());
+                self.replaced_entries.push(name.to_owned());
+            }
+        }
+    }
+}
+
+impl Parsed<'_> {
+    fn write(&self, tree: &mut Node, changes: &Changes) -> Result<(), String> {
+        let Self { edit, span, node } = self;
+        match edit.setting {
+            Setting::Path if edit.path.is_empty() => Err(
+                "the path or the value is missing; write PATH=VALUE, as in --set keys.count=1M or --set phases.mix.rate=10k/s".to_owned(),
+            ),
+            Setting::Path if edit.is_removal() => remove(tree, &edit.path, *span),
+            Setting::Path if edit.values.len() > 1 => paths::set_compared(tree, &edit.path, node.clone()),
+            Setting::Path => paths::set(tree, &edit.path, node.clone(), *span),
+            _ => places::write(edit, node, tree, changes.is_simulated),
+        }
+    }
+
+    fn is_in(&self, tree: &Node) -> bool {
+        let spans = value_spans(tree);
+        spans.iter().any(|span| span.source == self.span.source)
+    }
+}
+
+/// Removes the setting at `path`. An entry of `compare` need not exist, so that one command line suits a folder of workloads.
+fn remove(tree: &mut Node, path: &str, span: Span) -> Result<(), String> {
+    let Some(name) = path.strip_prefix("compare.") else {
+        return paths::remove_at(tree, path, span);
+    };
+    let spaces = places::spaces(tree);
+    let full_name = |key: &str| {
+        name_of_entry(key, &spaces).unwrap_or_else(|| crate::directives::full_name(key).to_owned())
+    };
+    if let Some(Content::Map(entries)) = child(tree, COMPARE).map(|node| &mut node.content) {
+        entries.retain(|(key, _)| key.text().map(full_name) != Some(full_name(name)));
+    }
+    Ok(())
 }

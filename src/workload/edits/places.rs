@@ -1,9 +1,8 @@
 //! Where each setting stands in the tree of a workload. An option and the entry of `compare` for the same setting both write it from here.
 
-use super::stages;
-use crate::changes::{Changes, Edit, Origin, Setting};
-use crate::compared::{name_of_entry, target_in};
-use crate::directives::{self, POLICY, full_name};
+use crate::changes::{Edit, Setting};
+use crate::compared::name_of_entry;
+use crate::directives::{POLICY, full_name};
 use crate::from_yaml::FromText as _;
 use crate::paths::{self, child, field, phases_with, put};
 use crate::problem::Span;
@@ -11,11 +10,11 @@ use crate::quantity;
 use crate::syntax::Distribution;
 use crate::yaml::{Content, Node};
 use cachebench_model::plan::compared::Dimension;
-use cachebench_model::plan::{Capacity, MEMORY_LIKE, Target, memcached_options};
+use cachebench_model::plan::{Capacity, MEMORY_LIKE, Target};
 use cachebench_support::words;
 
-pub(super) const COMPARE: &str = "compare";
-pub(super) const MAXMEMORY: &str = "maxmemory";
+pub(crate) const COMPARE: &str = "compare";
+pub(crate) const MAXMEMORY: &str = "maxmemory";
 const MASTERS: &str = "masters";
 /// These two stand for the setting in all key spaces and phases that have it.
 const DISTRIBUTION: &str = "keys.distribution";
@@ -29,27 +28,34 @@ pub(super) fn text(values: &[String]) -> String {
     }
 }
 
-/// Writes an option whose values are `node`. If it gives the setting one value, the result is the name of that setting in `compare`.
+/// Writes an option whose values are `node`. The first value of a list is written as it would be alone, so that the others reach the
+/// same places.
 pub(super) fn write(
     edit: &Edit,
-    (node, span): (Node, Span),
+    node: &Node,
     tree: &mut Node,
-    changes: &Changes,
-) -> Result<Option<String>, String> {
-    let name = prepare(edit, span, tree, changes)?;
-    let typed = match node.content {
-        Content::List(items) if edit.values.len() > 1 => items,
-        _ => vec![node],
+    is_simulated: bool,
+) -> Result<(), String> {
+    let span = node.span;
+    let name = name_in_compare(edit.setting, tree, is_simulated)?;
+    let typed = match &node.content {
+        Content::List(items) if edit.values.len() > 1 => items.as_slice(),
+        _ => std::slice::from_ref(node),
     };
     let nodes = typed
         .iter()
-        .map(|node| in_workload(edit.setting, node, tree, changes.origin));
+        .map(|node| in_workload(edit.setting, node, tree));
     let nodes = nodes.collect::<Result<Vec<Node>, String>>()?;
-    if let [only] = nodes.as_slice()
-        && !stages::is_labelled(edit.setting, &name, tree, changes)
+    if edit.setting == Setting::Masters {
+        make_cluster(span, tree, is_simulated)?;
+    }
+    if let Some(first) = nodes.first()
+        && edit.setting != Setting::Targets
     {
-        write_one(edit.setting, &name, only, tree)?;
-        return Ok(Some(name));
+        write_one(edit.setting, &name, first, tree)?;
+    }
+    if nodes.len() == 1 && !stays_compared(edit.setting, &name, tree) {
+        return Ok(());
     }
     let content = match edit.setting {
         // Their form in a workload would make long labels.
@@ -64,12 +70,28 @@ pub(super) fn write(
         }
         _ => Content::List(nodes),
     };
-    paths::set_compared(tree, &name, Node { span, content })?;
-    Ok(None)
+    let key = compared_key(tree, &name).unwrap_or(name);
+    paths::set_compared(tree, &key, Node { span, content })
 }
 
-/// Returns the name of the edit's setting in `compare`, and removes from `tree` what would contradict it.
-fn prepare(edit: &Edit, span: Span, tree: &mut Node, changes: &Changes) -> Result<String, String> {
+/// Whether a single value is an entry of `compare` too. Expectations name the labels of the file's entries.
+fn stays_compared(setting: Setting, name: &str, tree: &Node) -> bool {
+    let other = match setting {
+        Setting::Capacity => MAXMEMORY,
+        // The check then refuses each compared target that cannot be a cluster.
+        Setting::Masters => Dimension::TARGET,
+        _ => name,
+    };
+    compared_key(tree, name)
+        .or(compared_key(tree, other))
+        .is_some()
+}
+
+fn name_in_compare(
+    setting: Setting,
+    tree: &mut Node,
+    is_simulated: bool,
+) -> Result<String, String> {
     let spaces = spaces_with_settings(tree);
     let of_keys = |key: &str| match spaces.as_slice() {
         [] => Ok(format!("keys.{key}")),
@@ -79,28 +101,23 @@ fn prepare(edit: &Edit, span: Span, tree: &mut Node, changes: &Changes) -> Resul
         )),
     };
     let is_one_traffic = spaces.len() == 1 && has_phase(tree, "traffic");
-    let name = match edit.setting {
-        Setting::Capacity => prepare_capacity(edit, tree, changes.origin),
+    let name = match setting {
+        Setting::Capacity => Dimension::CAPACITY,
         Setting::Policy => POLICY,
         Setting::MemoryLike => MEMORY_LIKE,
-        Setting::Masters => prepare_cluster(span, tree)?,
+        Setting::Masters => MASTERS,
         Setting::Keys => return of_keys("count"),
         Setting::KeySize => return of_keys("name"),
         Setting::Type => return of_keys("type"),
         Setting::Elements => return of_keys("elements"),
         Setting::Ttl => Dimension::TTL,
-        Setting::Values if changes.origin == Origin::Keys => return of_keys(Dimension::VALUES),
         Setting::Values => Dimension::VALUES,
         Setting::Zipf if is_one_traffic => return of_keys("distribution"),
         Setting::Zipf => DISTRIBUTION,
         Setting::Writes if is_one_traffic => return of_keys("operations"),
         Setting::Writes => OPERATIONS,
         // A simulation also warms up at this rate, which costs it no time.
-        Setting::Rate
-            if is_one_traffic
-                && (changes.is_simulated || changes.origin == Origin::Keys)
-                && has_rate_of_keys(tree) =>
-        {
+        Setting::Rate if is_one_traffic && is_simulated && has_rate_of_keys(tree) => {
             return of_keys(Dimension::RATE);
         }
         Setting::Rate => Dimension::RATE,
@@ -108,69 +125,37 @@ fn prepare(edit: &Edit, span: Span, tree: &mut Node, changes: &Changes) -> Resul
         Setting::Clients => Dimension::CLIENTS,
         Setting::Pipeline => Dimension::PIPELINE,
         Setting::Duration => "for",
-        Setting::Speed => "phases.replay.speed",
+        Setting::Speed => "speed",
         Setting::Repeat => "repeat",
         Setting::Seed => "seed",
         Setting::KeyPrefix => "key_prefix",
-        Setting::Path | Setting::LastPath => &edit.path,
+        Setting::Path => "",
     };
     Ok(name.to_owned())
 }
 
-/// A size in bytes stays with the directive `maxmemory` if the workload has that, because it is for each node of a cluster.
-fn prepare_capacity(edit: &Edit, tree: &mut Node, origin: Origin) -> &'static str {
-    let is_bytes = |text: &String| matches!(quantity::capacity(text), Ok(Capacity::Bytes(_)));
-    let has_directive =
-        find_key(tree, &[MAXMEMORY]).is_some() || origin == Origin::Trace && edit.values.len() > 1;
-    if has_directive && edit.values.iter().all(is_bytes) {
-        return MAXMEMORY;
-    }
-    if let Some(Content::Map(kinds)) =
-        child(tree, Dimension::TARGET).map(|target| &mut target.content)
-    {
-        kinds
-            .iter_mut()
-            .for_each(|(_, settings)| paths::remove(settings, MAXMEMORY));
-    }
-    if let Some(compared) = child(tree, COMPARE) {
-        paths::remove(compared, MAXMEMORY);
-    }
-    Dimension::CAPACITY
-}
-
-/// Makes the embedded server a cluster, which has no virtual clock.
-fn prepare_cluster(span: Span, tree: &mut Node) -> Result<&'static str, String> {
+/// Makes the server that cachebench starts a cluster.
+fn make_cluster(span: Span, tree: &mut Node, is_simulated: bool) -> Result<(), String> {
     let (kind, settings) = target_settings(tree, span).ok_or(
         "cachebench does not start this server, so it cannot choose the number of its masters",
     )?;
-    match kind.text() {
-        Some("embedded") => {
-            *kind = Node::scalar(span, "embedded-cluster");
-            paths::remove(settings, "clock");
-            paths::remove(settings, "nominal_rate");
-        }
-        Some("spawn") => put(
-            settings,
-            MASTERS,
-            Node::scalar(span, crate::target_url::MASTERS.to_string()),
-        ),
-        _ => {}
+    if kind.text() != Some(Target::EMBEDDED) {
+        return Ok(());
     }
-    Ok(MASTERS)
+    *kind = Node::scalar(kind.span, "embedded-cluster");
+    // A simulation has a clock of its own. For a run, the check refuses the virtual one.
+    if is_simulated || field(settings, "clock").and_then(Node::text) == Some("real") {
+        paths::remove(settings, "clock");
+    }
+    Ok(())
 }
 
 /// The form in a workload of a value that was typed for `setting`.
-fn in_workload(
-    setting: Setting,
-    typed: &Node,
-    tree: &Node,
-    origin: Origin,
-) -> Result<Node, String> {
+fn in_workload(setting: Setting, typed: &Node, tree: &Node) -> Result<Node, String> {
     let scalar = |text: String| Node::scalar(typed.span, text);
     let map = |key: &str, value: Node| map_of(scalar(key.to_owned()), value);
     let text = typed.text().unwrap_or_default();
     Ok(match setting {
-        Setting::Policy if origin == Origin::Trace => scalar(directives::with_scope(text)),
         Setting::MemoryLike if text.eq_ignore_ascii_case("embedded") => scalar("none".to_owned()),
         Setting::Zipf if quantity::number(text)? == 0.0 => scalar("uniform".to_owned()),
         Setting::Zipf => map("zipfian", typed.clone()),
@@ -214,25 +199,20 @@ fn key_name(bytes: u64, tree: &Node) -> Result<String, String> {
     Ok(format!("{{i:0{bytes}}}"))
 }
 
-/// Writes the only value of an option.
+/// Writes one value of an option.
 fn write_one(setting: Setting, name: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
     match setting {
-        // The option replaces the whole entry, because a `tolerance` or `scale` in the file was chosen for the file's capacity.
-        Setting::Capacity => put(tree, name, node.clone()),
         Setting::Policy => put(tree, "policy", node.clone()),
         Setting::MemoryLike | Setting::Masters => {
             let (_, settings) = target_settings(tree, node.span)
                 .ok_or("a running server counts its own memory; leave this option out")?;
             put(settings, name, node.clone());
         }
-        Setting::Ttl if !has_application(tree) => write_ttl_of_keys(node, tree)?,
-        Setting::Clients => write_clients(node, tree),
         Setting::Duration | Setting::Rate if !name.starts_with(Dimension::OF_KEYS) => {
             paths::set_in_measured_phases(tree, name, node)?
         }
-        Setting::Speed | Setting::Repeat | Setting::Seed | Setting::KeyPrefix => {
-            paths::set(tree, name, node.clone(), node.span)?
-        }
+        Setting::Speed => write_speed(node, tree)?,
+        Setting::Repeat | Setting::Seed | Setting::KeyPrefix => put(tree, name, node.clone()),
         _ => write_compared(name, node, tree)?,
     }
     Ok(())
@@ -255,19 +235,16 @@ pub(crate) fn write_compared(name: &str, node: &Node, tree: &mut Node) -> Result
     }
 }
 
-/// A search keeps its default for the pipeline only if it has no `clients`, so the check gives it those of the option.
-fn write_clients(node: &Node, tree: &mut Node) {
-    let has_application = has_application(tree);
-    for (_, settings) in phases_with(tree, Dimension::CLIENTS) {
-        let is_search =
-            field(settings, Dimension::RATE).is_some_and(|rate| field(rate, "highest").is_some());
-        let has_connections = [Dimension::CLIENTS, Dimension::PIPELINE]
-            .iter()
-            .any(|key| field(settings, key).is_some());
-        if !is_search || has_connections || has_application {
-            put(settings, Dimension::CLIENTS, node.clone());
-        }
+fn write_speed(node: &Node, tree: &mut Node) -> Result<(), String> {
+    let mut replays = phases_with(tree, "speed");
+    replays.retain(|(kind, _)| kind == "replay");
+    if replays.is_empty() {
+        return Err("the workload replays no trace; to pace its phases, write --rate".to_owned());
     }
+    for (_, settings) in replays {
+        put(settings, "speed", node.clone());
+    }
+    Ok(())
 }
 
 fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
@@ -329,28 +306,24 @@ pub(crate) fn has_values_in_each_space(tree: &Node) -> bool {
         && !has_phase(tree, "replay")
 }
 
-/// The rate is for the phases that have one. Without such phases, it is for all but those that prepare the cache.
+/// A compared rate is for the measured phases that have one, or else for all of them.
 fn write_rate(node: &Node, tree: &mut Node) -> Result<(), String> {
-    let mut phases = phases_with(tree, Dimension::RATE);
-    let rank = |(kind, settings): &(String, &mut Node)| match field(settings, Dimension::RATE) {
-        _ if paths::is_warm_up(settings) => 0,
-        Some(_) => 3,
-        None if kind == "save" => 1,
-        None => 2,
-    };
-    let highest = phases.iter().map(rank).max();
-    let highest = highest.ok_or(
-        "no phase of the workload has a `rate`; to change the pace of a replay, use its `speed`",
-    )?;
-    phases.retain(|phase| rank(phase) == highest);
+    let mut phases = paths::measured_phases(tree, Dimension::RATE)?;
+    let has_rate = |(_, settings): &(String, &mut Node)| field(settings, Dimension::RATE).is_some();
+    if phases.iter().any(has_rate) {
+        phases.retain(has_rate);
+    }
     for (_, settings) in phases {
         put(settings, Dimension::RATE, node.clone());
     }
     Ok(())
 }
 
-/// Gives the keys one TTL in place of those of the phases. Only a replay needs its own.
-fn write_ttl_of_keys(node: &Node, tree: &mut Node) -> Result<(), String> {
+/// Gives the keys one TTL in place of those of the phases. An application and a replay have their own.
+fn write_ttl(node: &Node, tree: &mut Node) -> Result<(), String> {
+    if has_application(tree) {
+        return paths::set(tree, "application.ttl", node.clone(), node.span);
+    }
     let phases = phases_with(tree, "for");
     let has_own_keys = phases.iter().any(|(kind, _)| kind != "replay");
     for (kind, settings) in phases {
@@ -364,19 +337,6 @@ fn write_ttl_of_keys(node: &Node, tree: &mut Node) -> Result<(), String> {
     }
     each_space(tree).for_each(|space| put(space, Dimension::TTL, node.clone()));
     Ok(())
-}
-
-/// An application and the key spaces of `traffic` phases have their own `ttl`.
-fn write_ttl(node: &Node, tree: &mut Node) -> Result<(), String> {
-    if has_application(tree) {
-        return paths::set(tree, "application.ttl", node.clone(), node.span);
-    }
-    let has_traffic = has_phase(tree, "traffic");
-    if has_traffic {
-        each_space(tree).for_each(|space| put(space, Dimension::TTL, node.clone()));
-    }
-    let in_phases = paths::set_in_every_phase(tree, Dimension::TTL, node);
-    if has_traffic { Ok(()) } else { in_phases }
 }
 
 /// The distribution replaces those by which keys are drawn at random. Without any, it is for the phases that read.
@@ -541,54 +501,21 @@ fn has_phase(tree: &Node, wanted: &str) -> bool {
         .any(|(kind, _)| kind == wanted)
 }
 
-/// Whether `compare` has an entry for the setting `name`.
-pub(super) fn compares(tree: &Node, name: &str) -> bool {
-    entries(field(tree, COMPARE)).iter().any(|(key, values)| {
-        let key = full_name(key.text().unwrap_or_default());
-        values.content != Content::Nothing
-            && (key.eq_ignore_ascii_case(name) || name_of_entry(key, &[]).as_deref() == Some(name))
-    })
-}
-
-/// The value with which `tree` gives a setting of the whole workload or of its target.
-pub(super) fn find(tree: &Node, setting: Setting) -> Option<&Node> {
-    match setting {
-        Setting::Values => find_key(tree, &[Dimension::VALUES]),
-        _ => find_key(tree, stages::rival_keys(setting)),
-    }
-}
-
-/// Looks for one of the `keys` in `node`, and below its keys unless these describe the load.
-fn find_key<'a>(node: &'a Node, keys: &[&str]) -> Option<&'a Node> {
-    let in_entry = |(key, value): &'a (Node, Node)| match key.text()?.to_ascii_lowercase().as_str()
-    {
-        key if keys.contains(&key) => Some(value).filter(|value| value.content != Content::Nothing),
-        "keys" | "phases" | "expect" => None,
-        _ => find_key(value, keys),
-    };
-    match &node.content {
-        Content::Map(entries) => entries.iter().find_map(in_entry),
-        Content::List(items) => items.iter().find_map(|item| find_key(item, keys)),
-        Content::Scalar(_) | Content::Nothing => None,
-    }
-}
-
-/// The server of the workload, or the one that the command line `names`; `None` if it is invalid.
-pub(super) fn target(tree: &Node, named: Option<&str>) -> Option<Target> {
-    let unwritten = Node::scalar(tree.span, named.unwrap_or(Target::EMBEDDED));
-    target_in(
-        field(tree, Dimension::TARGET)
-            .filter(|_| named.is_none())
-            .unwrap_or(&unwritten),
-    )
-}
-
-pub(super) fn is_memcached(target: &Target) -> bool {
-    matches!(target, Target::Spawn { program } if memcached_options::is_program(program))
+/// The key with which `compare` has the setting `name`.
+fn compared_key(tree: &Node, name: &str) -> Option<String> {
+    let spaces = spaces(tree);
+    let mut keys = entries(field(tree, COMPARE))
+        .iter()
+        .filter_map(|(key, _)| key.text());
+    let key = keys.find(|key| {
+        full_name(key).eq_ignore_ascii_case(name)
+            || name_of_entry(key, &spaces).as_deref() == Some(name)
+    });
+    key.map(str::to_owned)
 }
 
 /// Writes the target in full, and returns its kind and its settings; `None` unless cachebench starts it.
-fn target_settings(tree: &mut Node, span: Span) -> Option<(&mut Node, &mut Node)> {
+pub(crate) fn target_settings(tree: &mut Node, span: Span) -> Option<(&mut Node, &mut Node)> {
     if field(tree, Dimension::TARGET).is_none() {
         put(
             tree,
@@ -604,9 +531,9 @@ fn target_settings(tree: &mut Node, span: Span) -> Option<(&mut Node, &mut Node)
         } else {
             Node::scalar(target.span, program)
         };
-        ["embedded", "embedded-cluster", "spawn"]
-            .contains(&kind)
-            .then_some(())?;
+        if !["embedded", "embedded-cluster", "spawn"].contains(&kind) {
+            return None;
+        }
         *target = map_of(Node::scalar(target.span, kind), settings);
     }
     let Content::Map(entries) = &mut target.content else {

@@ -1,12 +1,12 @@
 //! An option gives the plan that the same setting gives in a file.
 
-use crate::{Changes, Edit, Origin, Resolved, Setting, parse, resolve, unused};
+use crate::{Changes, Edit, Resolved, Setting, parse, resolve};
 use cachebench_model::plan::Plan;
 
 /// In `options`, a `;` stands between the values of a list.
-fn resolved(origin: Origin, text: &str, options: &[(Setting, &str)]) -> Result<Resolved, String> {
+fn resolved(text: &str, options: &[(Setting, &str)]) -> Result<Resolved, String> {
     let edit = |(setting, values): &(Setting, &str)| match setting {
-        Setting::Path => Edit::set("--set", Setting::Path, values),
+        Setting::Path => Edit::set("--set", values),
         _ => Edit::new(
             &format!("--{setting:?}").to_lowercase(),
             *setting,
@@ -14,7 +14,6 @@ fn resolved(origin: Origin, text: &str, options: &[(Setting, &str)]) -> Result<R
         ),
     };
     let changes = Changes {
-        origin,
         edits: options.iter().map(edit).collect(),
         ..Changes::default()
     };
@@ -29,7 +28,7 @@ fn resolved(origin: Origin, text: &str, options: &[(Setting, &str)]) -> Result<R
 }
 
 fn plan(text: &str, options: &[(Setting, &str)]) -> Plan {
-    resolved(Origin::File, text, options).unwrap().plan
+    resolved(text, options).unwrap().plan
 }
 
 fn labels(plan: &Plan) -> Vec<&str> {
@@ -51,7 +50,7 @@ fn an_option_gives_the_plan_of_the_file_with_that_setting() {
         (MIX, Setting::Zipf, "0.8", "uniform", "{ zipfian: 0.8 }"),
         (MIX, Setting::Writes, "10%", "get,", "{ get: 90%, set: 10% },"),
         (MIX, Setting::Masters, "4", "keys: 300", "target: { embedded-cluster: { masters: 4 } }\nkeys: 300"),
-        (MIX, Setting::Capacity, "5mb", "keys: 300", "capacity: 5mb\npolicy: allkeys-lru\nkeys: 300"),
+        (MIX, Setting::Capacity, "5mb", "keys: 300", "capacity: 5mb\nkeys: 300"),
         (TRAFFIC, Setting::Keys, "1k", "300", "1k"),
         (TRAFFIC, Setting::Ttl, "90d", "5/s", "5/s, ttl: 90d"),
         (TRAFFIC, Setting::Zipf, "0.8", "5/s", "5/s, distribution: { zipfian: 0.8 }"),
@@ -59,7 +58,7 @@ fn an_option_gives_the_plan_of_the_file_with_that_setting() {
         (TRAFFIC, Setting::Writes, "10%", "5/s", "5/s, operations: { read: 90%, write: 10% }"),
     ];
     for (text, setting, value, old, new) in cases {
-        let edited = resolved(Origin::File, text, &[(setting, value)]).unwrap();
+        let edited = resolved(text, &[(setting, value)]).unwrap();
         assert_eq!(
             edited.plan,
             parse(&text.replace(old, new)).unwrap(),
@@ -80,8 +79,8 @@ fn lists_are_compared_in_the_order_of_their_settings() {
         (Setting::Path, "compare.hz=[10]"),
         (Setting::Zipf, "0;0.8"),
     ];
-    let edited = resolved(Origin::File, MIX, &options).unwrap();
-    assert_eq!(labels(&edited.plan)[2], "zipf 0.8 / hz 10 / clients 1");
+    let edited = resolved(MIX, &options).unwrap();
+    assert_eq!(labels(&edited.plan)[1], "zipf 0 / clients 2 / hz 10");
     assert_eq!(
         edited.plan,
         parse(&edited.text(&mut Default::default())).unwrap()
@@ -89,72 +88,178 @@ fn lists_are_compared_in_the_order_of_their_settings() {
 }
 
 #[test]
-fn an_option_with_two_edits_is_not_called_ignored() {
-    let changes = Changes {
-        edits: vec![
-            Edit::new("--capacity", Setting::Capacity, Vec::new()),
-            Edit::at("--capacity", "capacity", "as_configured"),
-        ],
-        is_simulated: true,
-        ..Changes::default()
-    };
-    let resolved = resolve("", MIX, &changes, &|_| Err(String::new()), &|_, _| Ok(None));
-    assert_eq!(resolved.unwrap().plan.warnings, [""; 0]);
+fn set_wins_over_an_option_wherever_the_workload_has_the_setting() {
+    #[rustfmt::skip]
+    let cases = [
+        (Setting::Ttl, "1h", "keys.ttl=2h"),
+        (Setting::Values, "1kb", "values={ uniform: { min: 1b, max: 9b } }"),
+        (Setting::Values, "1kb;2kb", "values=5kb"),
+        (Setting::Policy, "allkeys-lfu", "target.embedded.maxmemory-policy=volatile-ttl"),
+        (Setting::Capacity, "5mb", "target={ embedded: { maxmemory: 9mb } }"),
+        (Setting::Seed, "1", "seed=2"),
+    ];
+    for (setting, value, set) in cases {
+        let mut both = plan(MIX, &[(Setting::Path, set), (setting, value)]);
+        assert!(both.warnings[0].contains("--set wins"), "{set}");
+        both.warnings.clear();
+        assert_eq!(both, plan(MIX, &[(Setting::Path, set)]), "{set}");
+    }
 }
 
 #[test]
-fn set_changes_what_cachebench_has_written_and_an_option_changes_a_file() {
-    let options = [(Setting::Ttl, "1h"), (Setting::Path, "keys.item.ttl=2h")];
-    for (origin, ttl, warning) in [
+fn an_option_survives_a_set_of_the_map_around_it() {
+    let edited = plan(MIX, &[(Setting::Ttl, "1h"), (Setting::Path, "keys=20")]);
+    assert_eq!(
+        edited,
+        parse(&MIX.replace("300", "{ count: 20, ttl: 1h }")).unwrap()
+    );
+}
+
+#[test]
+fn set_fixes_one_phase_of_a_compared_setting() {
+    let options = [
+        (Setting::Clients, "1;2"),
+        (Setting::Path, "phases.save.clients=7"),
+    ];
+    let edited = resolved(MIX, &options).unwrap();
+    let clients = |variant| {
+        edited
+            .plan
+            .of_variant(variant)
+            .loads()
+            .map(|load| load.clients)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!([clients(0), clients(1)], [[7, 1], [7, 2]]);
+    assert!(!edited.is_printable);
+}
+
+#[test]
+fn a_compared_directive_keeps_its_expectations_for_the_value_of_the_command_line() {
+    let text = format!(
+        "{MIX}\ncompare: {{ policy: [allkeys-lru, allkeys-lfu] }}\nexpect: [ allkeys-lru: mix.hits > 1, allkeys-lfu: mix.hits > 2 ]"
+    );
+    for option in [
+        (Setting::Policy, "allkeys-lfu"),
         (
-            Origin::File,
-            "1h",
-            "--set keys.item.ttl is ignored: --ttl replaces it",
-        ),
-        (
-            Origin::Keys,
-            "2h",
-            "--ttl is ignored: --set keys.item.ttl replaces it",
+            Setting::Path,
+            "target.embedded.maxmemory-policy=allkeys-lfu",
         ),
     ] {
-        let plan = resolved(origin, TRAFFIC, &options).unwrap().plan;
-        let expected = parse(&TRAFFIC.replace("5/s", &format!("5/s, ttl: {ttl}"))).unwrap();
-        assert_eq!(plan.key_traffic, expected.key_traffic);
-        assert_eq!(plan.warnings, [format!("{warning}; remove one of the two")]);
+        let plan = plan(&text, &[option]);
+        assert_eq!(labels(&plan), ["allkeys-lfu"]);
+        let checked: Vec<_> = plan
+            .expect
+            .iter()
+            .filter(|expectation| !expectation.variants.is_empty())
+            .collect();
+        assert!(
+            matches!(checked[..], [only] if only.text == "mix.hits > 2"),
+            "{checked:?}"
+        );
+    }
+}
+
+#[test]
+fn a_compared_target_gets_the_directives_of_the_command_line() {
+    let text = format!(
+        "{MIX}\ncompare: {{ target: {{ a: {{ embedded: {{ hz: 5 }} }}, b: {{ embedded: {{ hz: 9 }} }} }} }}"
+    );
+    let plan = plan(&text, &[(Setting::MemoryLike, "valkey-9.1")]);
+    for (index, variant) in plan.variants.iter().enumerate() {
+        assert_eq!(
+            crate::directive(plan.of_variant(index), variant, "memory-like"),
+            Some("valkey-9.1")
+        );
+    }
+}
+
+#[test]
+fn an_empty_value_removes_a_setting_and_the_error_of_a_conflict_offers_that() {
+    let text = format!("target: {{ embedded: {{ nominal_rate: 9/s, hz: 5 }} }}\n{MIX}");
+    let error = resolved(&text, &[(Setting::Rate, "5/s")]).unwrap_err();
+    assert!(
+        error.contains("add --set target.embedded.nominal_rate="),
+        "{error}"
+    );
+    let options = [
+        (Setting::Path, "target.embedded.nominal_rate="),
+        (Setting::Path, "phases.save="),
+    ];
+    assert_eq!(
+        plan(&text, &options),
+        parse(
+            &text
+                .replace("nominal_rate: 9/s, ", "")
+                .replace("save, ", "")
+        )
+        .unwrap()
+    );
+    let error = resolved(&text, &[(Setting::Path, "target.embedded.nominal_rat=")]).unwrap_err();
+    assert!(
+        error.contains("has no `target.embedded.nominal_rat` to remove"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_cluster_keeps_the_nominal_rate_in_a_simulation_and_refuses_it_in_a_run() {
+    let text = format!("target: {{ embedded: {{ nominal_rate: 9/s }} }}\n{MIX}");
+    let error = resolved(&text, &[(Setting::Masters, "3")]).unwrap_err();
+    assert!(
+        error.contains("`nominal_rate` needs the virtual clock"),
+        "{error}"
+    );
+    let changes = Changes {
+        edits: vec![Edit::new(
+            "--masters",
+            Setting::Masters,
+            vec!["3".to_owned()],
+        )],
+        is_simulated: true,
+        ..Changes::default()
+    };
+    assert_eq!(
+        crate::load("w.yaml", &text, &changes).unwrap().nominal_rate,
+        Some(9.0)
+    );
+}
+
+#[test]
+fn a_capacity_implies_lru_and_a_bare_maxmemory_does_not() {
+    for (setting, policy) in [
+        ("capacity: 5mb", "allkeys-lru"),
+        ("target: { embedded: { maxmemory: 5mb } }", "noeviction"),
+    ] {
+        let plan = parse(&format!("{setting}\n{MIX}")).unwrap();
+        assert_eq!(crate::eviction::policy(&plan, &plan.variants[0]), policy);
     }
 }
 
 #[test]
 fn a_default_counts_as_used_only_if_the_plan_has_it() {
-    for (set, is_used) in [
-        ("target={ embedded-cluster: { masters: 6 } }", true),
-        ("target.embedded.memory-like=valkey-9.1", false),
-        ("compare.memory-like=[redis-7.4, valkey-9.1]", false),
-        ("target=spawn:redis-server", false),
+    for (set, bytes, is_used) in [
+        ("keys.item.count=5", "1kb", true),
+        ("values=2kb", "2kb", false),
+        ("keys.item.values=3kb", "3kb", false),
     ] {
-        let edits = vec![
-            Edit::default("--memory-like", Setting::MemoryLike, "redis-8.2"),
-            Edit::set("--set", Setting::Path, set),
-        ];
         let changes = Changes {
-            origin: Origin::Keys,
-            edits,
+            edits: vec![
+                Edit::default("--values", Setting::Values, "1kb"),
+                Edit::set("--set", set),
+            ],
             ..Changes::default()
         };
         let found = resolve("", TRAFFIC, &changes, &|_| Err(String::new()), &|_, _| {
             Ok(None)
         })
         .unwrap();
-        let is_in_plan = found
-            .plan
-            .directives
-            .iter()
-            .any(|one| one.value == "redis-8.2");
+        let expected = parse(&format!("values: {bytes}\n{TRAFFIC}")).unwrap();
         assert_eq!(
-            [found.has_default(Setting::MemoryLike), is_in_plan],
-            [is_used; 2],
+            found.plan.keys.spaces[0].values, expected.keys.spaces[0].values,
             "{set}"
         );
+        assert_eq!(found.has_default(Setting::Values), is_used, "{set}");
         assert!(found.plan.warnings.is_empty(), "{set}");
     }
 }
@@ -164,18 +269,17 @@ fn a_size_of_values_reaches_key_spaces_that_all_have_their_own() {
     let own = TRAFFIC.replace("5/s", "5/s, values: 9kb");
     let expected = parse(&own.replace("9kb", "2kb")).unwrap();
     assert_eq!(plan(&own, &[(Setting::Values, "2kb")]).keys, expected.keys);
-    let ignored = plan(&own, &[(Setting::Path, "values=2kb")]);
+    let error = resolved(&own, &[(Setting::Path, "values=2kb")]).unwrap_err();
     assert!(
-        unused::reason(&ignored, "--set values")
-            .unwrap()
-            .starts_with("each key space has its own")
+        error.starts_with("--set values: each key space has its own"),
+        "{error}"
     );
 }
 
 #[test]
 fn the_masters_of_a_cluster_divide_its_capacity() {
     let plan = plan(
-        MIX,
+        &format!("target: {{ embedded: {{ maxmemory: 4mb }} }}\n{MIX}"),
         &[(Setting::Masters, "3;6"), (Setting::Capacity, "6mb")],
     );
     let limits: Vec<_> = plan
@@ -217,7 +321,7 @@ fn an_option_that_cannot_apply_is_named() {
             "--keysize: the numbers of so many keys have 3 digits",
         ),
     ] {
-        let error = resolved(Origin::File, text, &[(setting, value)]).unwrap_err();
+        let error = resolved(text, &[(setting, value)]).unwrap_err();
         assert!(error.starts_with(start), "{error}");
     }
 }
@@ -229,11 +333,7 @@ fn a_duration_and_a_rate_replace_those_of_the_measured_phases() {
             "keys: 9\nphases: [save, read: {{ name: warm, warm_up: true }}, read: {{ {read} }}]"
         )
     };
-    let options = [
-        (Setting::Path, "phases.read.count=7"),
-        (Setting::Duration, "3s"),
-        (Setting::Rate, "5/s"),
-    ];
+    let options = [(Setting::Duration, "3s"), (Setting::Rate, "5/s")];
     let plan = plan(
         &(workload("count: 5") + "\ncompare: { rate: [1/s, 2/s] }"),
         &options,
@@ -242,11 +342,5 @@ fn a_duration_and_a_rate_replace_those_of_the_measured_phases() {
         plan.phases,
         parse(&workload("for: 3s, rate: 5/s")).unwrap().phases
     );
-    assert_eq!(
-        plan.warnings,
-        [
-            "--set phases.read.count is ignored: --duration replaces it; remove one of the two",
-            "--rate replaces the values of `rate` in `compare`; to compare them, leave --rate out"
-        ]
-    );
+    assert_eq!(labels(&plan), ["rate 5/s"]);
 }

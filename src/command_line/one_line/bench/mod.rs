@@ -260,18 +260,8 @@ impl Arguments {
             .find(|word| word.strip_prefix("--").is_some_and(is_option))
     }
 
-    /// Warns of numbers that look like lists, and refuses outputs that would leave out variants or objectives.
+    /// Refuses outputs that would leave out variants or objectives.
     fn check_lists(&self, has_lists: bool) -> Result<(), BadInput> {
-        self.clients.warn_if_ambiguous("-c");
-        self.pipeline
-            .iter()
-            .for_each(|list| list.warn_if_ambiguous("-P"));
-        self.size
-            .iter()
-            .for_each(|list| list.warn_if_ambiguous("-d"));
-        self.rps
-            .iter()
-            .for_each(|list| list.warn_if_ambiguous("--rps"));
         let has_objectives = !self.goals.objective.is_empty();
         let why = if (self.quiet || self.csv) && (has_lists || has_objectives) {
             "-q and --csv have no place for compared values or objectives; use --output-format json"
