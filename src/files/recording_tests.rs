@@ -3,8 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use serde_json::{Value, json};
+
 use crate::tables::write_tables;
 use crate::write::{folder_for, save, write_recording};
+use cachebench_model::plan::FollowUpCondition;
 use cachebench_model::recording::fixture;
 use cachebench_model::recording::outages::{Outages, ShardOutage};
 use cachebench_model::recording::records::{
@@ -126,7 +129,7 @@ fn a_recording_with_a_newer_schema_is_rejected_with_the_required_version() {
 fn unknown_fields_are_named_in_a_warning() {
     let old = fs::read_to_string("../../tests/fixtures/schema_1.json").unwrap();
     for text in [old, text(&fixture::zipf_read())] {
-        let mut json: serde_json::Value = serde_json::from_str(&text).unwrap();
+        let mut json: Value = serde_json::from_str(&text).unwrap();
         json["plan"]["colour"] = "red".into();
         json["cells"][0]["repetitions"][0]["phases"][0]["weight"] = 7.into();
         let recording = parse(json.to_string().as_bytes(), Path::new("")).unwrap();
@@ -138,10 +141,59 @@ fn unknown_fields_are_named_in_a_warning() {
     }
 }
 
+fn first_release() -> Value {
+    serde_json::from_slice(&fs::read("../../tests/fixtures/schema_1.json").unwrap()).unwrap()
+}
+
+fn parse_json(json: &Value) -> Recording {
+    parse(json.to_string().as_bytes(), Path::new("")).unwrap()
+}
+
+#[test]
+fn unknown_fields_are_named_also_in_the_parts_that_the_migration_replaces() {
+    let mut json = first_release();
+    json["plan"]["expect"][0]["left"]["unit"] = json!("%");
+    json["plan"]["phases"][0]["action"]["load"]["operations"][0]["weight"] = json!(1);
+    let phase = &mut json["cells"][0]["repetitions"][0]["phases"][0];
+    phase["outages"] =
+        json!([{ "at_s": 0, "length_s": 1, "has_ended": true, "kind": "errors", "blame": "disk" }]);
+    phase["reads_by_space"] =
+        json!({ "(replica lag in microseconds)": { "hits": 5, "misses": 9, "median": 4 } });
+    let recording = parse_json(&json);
+    let warning = recording.warning_sentences().pop().unwrap();
+    let names = "`cells.repetitions.phases.outages.blame`, `cells.repetitions.phases.reads_by_space.median`, \
+                 `plan.expect.left.unit`, `plan.phases.action.load.operations.weight`.";
+    assert!(warning.contains(names), "{warning}");
+    let repetition = &recording.variants[0].repetitions[0];
+    assert!(repetition.outages.is_some() && repetition.phases[0].replica_lag.is_some());
+}
+
+#[test]
+fn on_miss_of_the_first_release_lets_set_follow_a_miss() {
+    let mut json = first_release();
+    json["plan"]["phases"][1]["action"]["load"]["on_miss"] = json!("set");
+    let recording = parse_json(&json);
+    assert!(recording.warnings.is_empty());
+    // Only the second of these phases has a `set` of its own.
+    for (phase, share) in [(1, 0.0), (3, 0.2)] {
+        let operations = &recording.plan.phases[phase].load().unwrap().operations;
+        let follow = operations[0].follow.unwrap();
+        assert_eq!(follow.when, FollowUpCondition::Miss);
+        assert_eq!(operations[follow.operation].name, "set");
+        assert_eq!(operations[follow.operation].share, share);
+    }
+
+    json["plan"]["phases"][1]["action"]["load"]["on_miss"] = json!("retry");
+    let warning = parse_json(&json).warning_sentences().pop().unwrap();
+    assert!(
+        warning.contains("`plan.phases.action.load.on_miss`"),
+        "{warning}"
+    );
+}
+
 #[test]
 fn damage_in_a_recording_of_version_1_is_rejected_with_its_part() {
-    let text = fs::read_to_string("../../tests/fixtures/schema_1.json").unwrap();
-    let mut json: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let mut json = first_release();
     json["cells"][1]["repetitions"][0]["phases"] = 7.into();
     let error = refuse(&json.to_string()).to_string();
     assert!(error.contains("in repetition 1 of variant 2: "), "{error}");

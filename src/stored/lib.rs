@@ -1,5 +1,7 @@
 //! The file `recording.json`. It has the model's own types, and files of earlier versions are migrated when they are read.
 
+mod derived;
+mod labels;
 pub mod read;
 pub mod recording;
 mod unknown_fields;

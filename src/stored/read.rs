@@ -8,7 +8,7 @@ use serde_json::Value;
 use serde_json::error::Category;
 
 use crate::unknown_fields::UnknownFields;
-use crate::v1;
+use crate::{derived, v1};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Recording, SCHEMA};
 use cachebench_support::input::{self, decode, is_stdin};
@@ -181,14 +181,13 @@ fn parse_all(text: &[u8], path: &Path) -> Result<(Recording, Provenance), ReadEr
     };
     let mut unknown = UnknownFields::default();
     let mut recording = if head.schema.as_deref() == Some(v1::SCHEMA) {
-        let mut recording = parse_version_1(text, path, &mut unknown)?;
-        let behaviour = provenance.behaviour_of(&recording);
-        v1::derived::complete(&mut recording, behaviour);
-        recording
+        parse_version_1(text, path, &mut unknown)?
     } else {
         let parsed = unknown.parse::<Recording>(text, "");
         parsed.map_err(|error| syntax(path, text, &error))?
     };
+    let behaviour = provenance.behaviour_of(&recording);
+    derived::complete(&mut recording.plan, behaviour);
     recording.warnings.extend(unknown.warning());
     Ok((recording.without_passwords(), provenance.checked()))
 }

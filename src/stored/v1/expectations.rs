@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::json::{set, take};
 
 /// Version 1 has the operations of this phase in the place of each metric that only the text of the expectation names.
-pub(super) const PHASE_IN_TEXT: u32 = u32::MAX;
+const PHASE_IN_TEXT: u32 = u32::MAX;
 
 /// The names of version 1 that the catalogue spells otherwise.
 const RENAMED: [(&str, &str); 13] = [
@@ -24,7 +24,7 @@ const RENAMED: [(&str, &str); 13] = [
     ("used_memory", "server.used_memory"),
 ];
 
-/// The metric that [`derived`](super::derived) replaces with the one in the text.
+/// A metric of a phase that no plan has, which the reader replaces with the one in the text.
 pub(super) fn in_text() -> Value {
     json!({ "phase": [PHASE_IN_TEXT, "whole", "operations"] })
 }

@@ -31,6 +31,11 @@ pub(super) fn push(object: &mut Value, name: &str, item: impl Into<Value>) {
     }
 }
 
+/// The items of `list`. Any other value has none.
+pub(super) fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
 /// The items of the list at the JSON `pointer`.
 pub(super) fn each<'a>(
     value: &'a mut Value,

@@ -1,24 +1,24 @@
 //! Turns `cachebench.recording/1` into version 2.
 //!
 //! The migration works on JSON and uses no type of the model, so a change of the model needs no change here. It leaves alone what it
-//! does not know, and the reader then reports that. Only [`derived`] and `labels` use the model, for what version 1 did not store.
+//! does not know, and the reader then reports that.
 
 mod compared;
-pub(crate) mod derived;
+mod early_releases;
 mod endpoint;
 mod expectations;
 mod json;
-mod labels;
 mod notes;
 mod outages;
 mod plan;
 mod traces;
+mod unknown;
 mod warnings;
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use json::{each, set, take};
+use json::{each, items, set, take};
 
 pub(crate) const SCHEMA: &str = "cachebench.recording/1";
 
@@ -47,13 +47,29 @@ struct Cell {
 /// A tree of JSON takes many times the memory of its text, so only one repetition is a tree at any time.
 #[derive(Deserialize)]
 #[serde(from = "Value")]
-struct MigratedRepetition(String);
+struct MigratedRepetition {
+    json: String,
+    has_resident_memory: bool,
+}
 
 impl From<Value> for MigratedRepetition {
     fn from(mut repetition: Value) -> Self {
+        unknown::expose_in_repetition(&mut repetition);
         each(&mut repetition, "/phases").for_each(move_entries_to_fields);
         outages::migrate(&mut repetition);
-        Self(repetition.to_string())
+        Self {
+            json: repetition.to_string(),
+            has_resident_memory: early_releases::has_resident_memory(&repetition),
+        }
+    }
+}
+
+impl MigratedRepetition {
+    fn into_json(self, is_embedded: bool) -> serde_json::Result<String> {
+        if is_embedded && self.has_resident_memory {
+            return early_releases::with_shared_memory(&self.json);
+        }
+        Ok(self.json)
     }
 }
 
@@ -61,11 +77,11 @@ impl From<Value> for MigratedRepetition {
 pub(crate) fn migrate(text: &[u8]) -> serde_json::Result<Migrated> {
     let file: File = serde_json::from_slice(text)?;
     let mut cells = Vec::new();
-    let mut repetitions = Vec::new();
+    let mut repetitions_by_cell = Vec::new();
     for mut cell in file.cells {
         cell.others.insert("repetitions".to_owned(), json!([]));
         cells.push(Value::Object(cell.others));
-        repetitions.push(cell.repetitions.into_iter().map(|text| text.0).collect());
+        repetitions_by_cell.push(cell.repetitions);
     }
     let mut head = Value::Object(file.others);
     set(&mut head, "schema", "cachebench.recording/2");
@@ -75,6 +91,15 @@ pub(crate) fn migrate(text: &[u8]) -> serde_json::Result<Migrated> {
         let servers = notes::take_json(plan, "compare.server");
         compared::migrate(plan);
         set(&mut head, "servers", servers.unwrap_or_default());
+    }
+    early_releases::mark_elements(&mut head);
+    let mut repetitions = Vec::new();
+    for (cell, own) in items(&head["cells"]).iter().zip(repetitions_by_cell) {
+        let is_embedded = early_releases::is_embedded(&head, &cell["label"]);
+        let texts = own
+            .into_iter()
+            .map(|repetition| repetition.into_json(is_embedded));
+        repetitions.push(texts.collect::<Result<_, _>>()?);
     }
     Ok(Migrated {
         head: head.to_string(),

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::expectations;
-use super::json::{each, push, set, take_list};
+use super::json::{each, push, set, take, take_list};
+use super::{expectations, unknown};
 
 const SETS: &str = "the workload sets `";
 const EVICT: &str = "the run has the permission `evict`";
@@ -63,7 +63,7 @@ pub(super) fn migrate(plan: &mut Value) {
 /// Returns `None` if the key of the `note` is unknown or its value damaged.
 fn apply(plan: &mut Value, note: &str) -> Option<()> {
     match setting(note)? {
-        ("deployment", value) => set(plan, "servers", parsed(value)?.get("servers")?.clone()),
+        ("deployment", value) => set_servers(plan, parsed(value)?)?,
         ("traffic", value) => set(plan, "key_traffic", parsed(value)?),
         ("phase", value) => set_in_load(plan, "options", &parsed(value)?)?,
         ("cycle", value) => set_in_load(plan, "cycle", &parsed(value)?)?,
@@ -92,6 +92,15 @@ fn apply(plan: &mut Value, note: &str) -> Option<()> {
         ("answer", name) => push(plan, "answer", json!([name, expectations::in_text()])),
         _ => return None,
     }
+    Some(())
+}
+
+/// The `wire` of this `deployment` is always the default.
+fn set_servers(plan: &mut Value, deployment: Value) -> Option<()> {
+    set(plan, "servers", deployment.get("servers")?.clone());
+    set(plan, "deployment", deployment);
+    unknown::expose(plan, "deployment", &["wire", "servers"]);
+    take(plan, "deployment");
     Some(())
 }
 

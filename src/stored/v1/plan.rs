@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::json::{each, set, take, take_list};
-use super::{endpoint, expectations, notes, traces};
+use super::json::{each, items, push, set, take, take_list};
+use super::{endpoint, expectations, notes, traces, unknown};
 
 /// The lists that have one item for each phase, with the option of the phase that they hold.
 const OPTIONS_BY_PHASE: [(&str, &str); 3] = [
@@ -15,10 +15,11 @@ const OPTIONS_BY_PHASE: [(&str, &str); 3] = [
 pub(super) fn migrate(plan: &mut Value) {
     set(plan, "key_statistics", true);
     notes::migrate(plan);
+    unknown::expose_in_plan(plan);
     move_lists_to_phases(plan);
     for phase in each(plan, "/phases") {
         if let Some(load) = phase.pointer_mut("/action/load") {
-            migrate_first_operations(load);
+            migrate_first_load(load);
         }
     }
     traces::migrate(plan);
@@ -65,29 +66,60 @@ fn options_of<'a>(plan: &'a mut Value, index: &Value) -> Option<&'a mut Value> {
     Some(fields.entry("options").or_insert_with(|| json!({})))
 }
 
-/// In the first release, an operation was one of five names with a share.
-fn migrate_first_operations(load: &mut Value) {
-    // Its `on_miss` is left out, because the results have the writes after misses, and no report depends on the setting.
-    take(load, "on_miss");
-    for operation in each(load, "/operations") {
-        let Some(name) = operation["operation"].as_str() else {
-            continue;
-        };
-        let effect = match name {
-            "get" => "read",
-            "set" | "incr" => "write",
-            "del" => "delete",
-            "exists" => "exists",
-            _ => continue,
-        };
-        let command = json!({ "one": [{ "text": name.to_uppercase() }] });
-        let mut words = vec![command, json!({ "one": ["key"] })];
-        if name == "set" {
-            words.push(json!({ "one": ["value"] }));
-        }
-        let share = &operation["share"];
-        *operation = json!({ "name": name, "share": share, "words": words, "effect": effect, "key": "drawn" });
+fn migrate_first_load(load: &mut Value) {
+    each(load, "/operations").for_each(migrate_first_operation);
+    let is_migrated = match load["on_miss"].as_str() {
+        Some("nothing") => true,
+        Some("set") => refill_misses(load).is_some(),
+        _ => false,
+    };
+    if is_migrated {
+        take(load, "on_miss");
     }
+}
+
+/// In the first release, an operation was one of five names with a share.
+fn migrate_first_operation(operation: &mut Value) {
+    let name = operation["operation"]
+        .as_str()
+        .unwrap_or_default()
+        .to_owned();
+    let effect = match name.as_str() {
+        "get" => "read",
+        "set" | "incr" => "write",
+        "del" => "delete",
+        "exists" => "exists",
+        _ => return,
+    };
+    let command = json!({ "one": [{ "text": name.to_uppercase() }] });
+    let mut words = vec![command, json!({ "one": ["key"] })];
+    if name == "set" {
+        words.push(json!({ "one": ["value"] }));
+    }
+    take(operation, "operation");
+    set(operation, "name", name);
+    set(operation, "words", words);
+    set(operation, "effect", effect);
+    set(operation, "key", "drawn");
+}
+
+/// Lets `set` follow each miss of `get`, as `on_miss: set` did in the first release. Returns `None` if the `load` has no `get`.
+fn refill_misses(load: &mut Value) -> Option<()> {
+    let read = operation_index(load, "get")?;
+    if operation_index(load, "set").is_none() {
+        let mut refill = json!({ "operation": "set", "share": 0.0 });
+        migrate_first_operation(&mut refill);
+        push(load, "operations", refill);
+    }
+    let follow = json!({ "when": "miss", "operation": operation_index(load, "set")? });
+    set(load.get_mut("operations")?.get_mut(read)?, "follow", follow);
+    Some(())
+}
+
+fn operation_index(load: &Value, name: &str) -> Option<usize> {
+    items(&load["operations"])
+        .iter()
+        .position(|operation| operation["name"] == name)
 }
 
 /// A `slot_move` from master 0 adds a server, and one to master 0 removes a server.

@@ -1,13 +1,13 @@
 //! Each pinned recording of version 1 is read as the last release with that version read it, and nothing in it is lost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
 use cachebench_files::write::write_recording;
 use cachebench_report::Figures;
 use cachebench_report::metric_values::WithMetrics;
-use cachebench_stored::read::read;
+use cachebench_stored::read::{parse, read};
 use serde_json::{Value, json};
 
 use super::of_release;
@@ -76,6 +76,63 @@ fn each_recording_is_written_again_with_all_its_results_and_read_back_unchanged(
             }
         }
     }
+}
+
+#[test]
+fn no_recording_has_a_field_that_the_reader_does_not_know() {
+    for file in readings().into_keys() {
+        let warnings = read(&of_release("", &file)).unwrap().warning_sentences();
+        let unknown = warnings
+            .iter()
+            .find(|text| text.contains("left out fields"));
+        assert_eq!(unknown, None, "{file}");
+    }
+}
+
+/// Adds the JSON pointer of each object in `value` to `found`, unless it differs only in its indices from one that was `seen`.
+fn new_objects(value: &Value, pointer: &str, seen: &mut BTreeSet<String>, found: &mut Vec<String>) {
+    match value {
+        Value::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                new_objects(item, &format!("{pointer}/{index}"), seen, found);
+            }
+        }
+        Value::Object(fields) => {
+            if seen.insert(pointer.replace(|letter: char| letter.is_ascii_digit(), "")) {
+                found.push(pointer.to_owned());
+            }
+            for (name, field) in fields {
+                let name = name.replace('~', "~0").replace('/', "~1");
+                new_objects(field, &format!("{pointer}/{name}"), seen, found);
+            }
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn a_further_field_anywhere_in_a_recording_is_kept_named_or_refused() {
+    let mut seen = BTreeSet::new();
+    let mut dropped = Vec::new();
+    for file in readings().into_keys() {
+        let path = of_release("", &file);
+        let original = json_in(&path);
+        let mut pointers = Vec::new();
+        new_objects(&original, "", &mut seen, &mut pointers);
+        for pointer in pointers {
+            let mut edited = original.clone();
+            edited.pointer_mut(&pointer).unwrap()["sparkle"] = json!(1);
+            // The warnings are part of the recording.
+            if let Ok(recording) = parse(edited.to_string().as_bytes(), &path)
+                && !serde_json::to_string(&recording)
+                    .unwrap()
+                    .contains("sparkle")
+            {
+                dropped.push(format!("{pointer} of {file}"));
+            }
+        }
+    }
+    assert!(dropped.is_empty(), "{dropped:#?}");
 }
 
 /// The action finds the baselines of the embedded server by this text.

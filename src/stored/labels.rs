@@ -10,7 +10,7 @@ use cachebench_support::mask::MASK;
 /// No later behaviour has any of these labels.
 const LAST_BEHAVIOUR: u32 = 8;
 
-pub(super) fn later_labels(plan: &Plan, behaviour: u32) -> BTreeMap<String, String> {
+pub(crate) fn later_labels(plan: &Plan, behaviour: u32) -> BTreeMap<String, String> {
     let mut later = BTreeMap::new();
     if behaviour > LAST_BEHAVIOUR {
         return later;
