@@ -484,12 +484,11 @@ impl Shown {
             "failed_checks=1",
         ]
         .map(|text| gate::figures::allowance("--tolerance", text, &recording.plan).unwrap());
-        let gates = gate::exact::released(&gate::exact::compare(recording, recording, &tolerances));
+        let gates = gate::exact::compare(recording, recording, &tolerances);
         assert!(gates.len() >= 5, "{gates:?}");
-        for one in gates {
-            let name = names.get(&one.figure).unwrap_or(&one.figure);
-            self.add(name, "baseline of gate", Some(one.baseline));
-            self.add(name, "candidate of gate", one.candidate);
+        for gate::exact::FigureGate { gate, .. } in gates {
+            self.add(&gate.figure, "baseline of gate", Some(gate.baseline));
+            self.add(&gate.figure, "candidate of gate", gate.candidate);
         }
     }
 

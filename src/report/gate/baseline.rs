@@ -19,6 +19,7 @@ const SMALL_BYTES: f64 = 100_000.0;
 #[derive(Debug, Clone)]
 pub(super) struct Row {
     gate: ExactGate,
+    title: String,
     unit: Unit,
     difference: Difference,
     rank: Rank,
@@ -32,6 +33,7 @@ impl Row {
     pub(super) fn of(one: &FigureGate, stored_baseline: Option<&Recording>) -> Self {
         Self {
             gate: one.gate.clone(),
+            title: one.figure.title.clone(),
             unit: one.figure.unit(),
             difference: one.difference,
             rank: Rank::of(one.figure.metric),
@@ -43,7 +45,7 @@ impl Row {
     }
 
     pub(super) fn name(&self, many: bool) -> String {
-        in_variant(&self.gate.variant, &self.gate.figure, many)
+        in_variant(&self.gate.variant, &self.title, many)
     }
 
     pub(super) fn detail(&self) -> String {
@@ -202,7 +204,7 @@ fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {
         false => TableOf::new(rows),
     };
     table
-        .column("metric", |row| Text::from(&row.gate.figure))
+        .column("metric", |row| Text::from(&row.title))
         .column("baseline", |row| row.say(row.gate.baseline))
         .column("now", |row| row.now())
         .column("change", |row| row.change())

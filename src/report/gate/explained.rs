@@ -55,6 +55,9 @@ pub struct Explained {
     pub checks: Vec<Check>,
     /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
     pub exact: Vec<ExactGate>,
+    /// The titles of these metrics, in the same order.
+    #[serde(skip)]
+    pub(super) exact_titles: Vec<String>,
     /// Notes and warnings about the result of the gate.
     pub notes: Vec<String>,
     /// The paths of the files that the gate has written.
@@ -120,6 +123,7 @@ impl Explained {
             verdict: decided.passage,
             checks: Vec::new(),
             exact: Vec::new(),
+            exact_titles: Vec::new(),
             notes: Vec::new(),
             files: Vec::new(),
             decided,
@@ -146,10 +150,15 @@ impl Explained {
 
     pub fn of(results: &Results<'_>, basis: &Basis<'_>) -> Self {
         let decided = results.checks();
+        let compared = exact::main_first(results.figures);
         let mut gate = Self {
             candidate: candidate(results),
             baseline: super::baseline_of(results),
-            exact: exact::released(results.figures),
+            exact: compared.iter().map(|row| row.gate.clone()).collect(),
+            exact_titles: compared
+                .iter()
+                .map(|row| row.figure.title.clone())
+                .collect(),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
             default_tolerances: ab_summary::default_tolerances(&decided),

@@ -29,7 +29,7 @@ pub struct ExactGate {
     /// The variant's label.
     #[serde(rename = "cell")]
     pub variant: String,
-    /// The metric: its name in objectives, such as `mix.hit_ratio`, or `survivors of read`, `evicted keys` or `bytes per key`.
+    /// The metric: its name as in docs/metrics.md, such as `mix.hit_ratio`, `survivors of read` or `server.evicted_keys`.
     pub figure: String,
     /// The mean of the metric over all repetitions of the baseline: a ratio, a count or a number of bytes.
     pub baseline: f64,
@@ -114,13 +114,11 @@ fn follow_hit_ratios(gates: &mut [FigureGate], retraced: &[usize]) {
     }
 }
 
-/// The gates as files and programs have them. The main figures of all variants come first.
-pub fn released(gates: &[FigureGate]) -> Vec<ExactGate> {
-    let (main, others): (Vec<_>, Vec<_>) = gates.iter().partition(|one| one.figure.is_main());
-    main.into_iter()
-        .chain(others)
-        .map(|one| one.gate.clone())
-        .collect()
+/// Returns the `gates` with those of the main figures of all variants first.
+pub fn main_first(gates: &[FigureGate]) -> Vec<&FigureGate> {
+    let mut sorted: Vec<&FigureGate> = gates.iter().collect();
+    sorted.sort_by_key(|gate| !gate.figure.is_main());
+    sorted
 }
 
 /// Returns why the metrics of two recordings can differ by chance, or `None` if they cannot.
@@ -384,7 +382,9 @@ mod tests {
         candidate: &Recording,
         tolerances: &[Allowance],
     ) -> Vec<ExactGate> {
-        released(&compare(baseline, candidate, tolerances))
+        let gates = compare(baseline, candidate, tolerances);
+        let sorted = main_first(&gates).into_iter();
+        sorted.map(|compared| compared.gate.clone()).collect()
     }
 
     fn tolerance(name: &str, most: f64) -> Allowance {
@@ -437,21 +437,15 @@ mod tests {
         survival.groups[0].present -= 500;
         survival.groups[1].present += 500;
         let lost = [("allkeys-lru", "survival.read")];
-        assert_eq!(failed(&released(&compare(&baseline, &candidate, &[]))), []);
+        assert_eq!(failed(&decide(&baseline, &candidate, &[])), []);
         let tolerance =
             crate::gate::figures::allowance("", "survival.read=1%", &baseline.plan).unwrap();
-        assert_eq!(
-            failed(&released(&compare(&baseline, &candidate, &[tolerance]))),
-            lost
-        );
+        assert_eq!(failed(&decide(&baseline, &candidate, &[tolerance])), lost);
         baseline.plan.answer = vec![(
             "survival.read".to_owned(),
             AnyMetric::Run(RunMeasure::GroupSurvival(0)),
         )];
-        assert_eq!(
-            failed(&released(&compare(&baseline, &candidate, &[]))),
-            lost
-        );
+        assert_eq!(failed(&decide(&baseline, &candidate, &[])), lost);
     }
 
     /// Tests each metric once with a better and once with a worse value.
@@ -466,10 +460,10 @@ mod tests {
             ("survivors", |one| {
                 one.survival.as_mut().unwrap().present += 1;
             }),
-            ("evicted keys", |one| {
+            ("server.evicted_keys", |one| {
                 one.samples.last_mut().unwrap().evicted_keys -= 1;
             }),
-            ("bytes per key", |one| {
+            ("bytes_per_key", |one| {
                 one.samples.last_mut().unwrap().used_memory_bytes -= 10_000;
             }),
         ];
@@ -527,7 +521,12 @@ mod tests {
         assert!(decide(&simulation, &server, &[]).is_empty());
         let tolerances = ["bytes_per_key", "evicted_keys"].map(|name| tolerance(name, 1e9));
         let gates = decide(&simulation, &server, &tolerances);
-        assert!(gates.iter().all(|gate| gate.figure == "evicted keys") && gates.len() == 6);
+        assert!(
+            gates
+                .iter()
+                .all(|gate| gate.figure == "server.evicted_keys")
+                && gates.len() == 6
+        );
         assert_eq!(decide(&simulation, &simulation, &[]).len(), 11 * 6);
         let configuration = &mut simulation.server.configuration;
         configuration.insert(SAMPLE.to_owned(), "10%".to_owned());

@@ -12,8 +12,10 @@ use cachebench_workload::tolerance::{self, Allowance, Amount};
 
 #[derive(Debug, Clone)]
 pub struct Figure {
-    /// The name in the result of a gate, such as `mix.sessions.hit_ratio`.
+    /// The name as in `docs/metrics.md`, such as `mix.sessions.hit_ratio` or `server.evicted_keys`.
     pub name: String,
+    /// The name in tables and checks, such as `mix.sessions.hit_ratio` or `evicted keys`.
+    pub title: String,
     pub metric: AnyMetric,
     /// Whether the value depends on the speed of the machine.
     pub is_speed: bool,
@@ -68,8 +70,10 @@ fn listed(plan: &Plan, is_speed: bool) -> Vec<Figure> {
                 let names = of_space.into_iter().chain([name]).chain(short);
                 let names = names.flat_map(|name| [format!("{}.{name}", phase.name), name]);
                 let names: Vec<String> = names.collect();
+                let name = names.first().cloned().unwrap_or_default();
                 Figure {
-                    name: names.first().cloned().unwrap_or_default(),
+                    title: name.clone(),
+                    name,
                     metric: AnyMetric::Phase(index, part, measure),
                     is_speed,
                     names,
@@ -94,6 +98,7 @@ fn listed(plan: &Plan, is_speed: bool) -> Vec<Figure> {
         if is_wanted(*metric) && figures.iter().all(|figure| figure.metric != *metric) {
             figures.push(Figure {
                 name: name.clone(),
+                title: name.clone(),
                 metric: *metric,
                 is_speed,
                 names: vec![name.clone()],
@@ -121,7 +126,8 @@ fn of_whole_run(measure: RunMeasure, groups: &[&str], is_speed: bool) -> Figure 
     };
     let general = general.map(str::to_owned);
     Figure {
-        name: match measure {
+        name: name.clone(),
+        title: match measure {
             RunMeasure::EvictedKeys | RunMeasure::BytesPerKey => measure.title(groups),
             _ => name.clone(),
         },

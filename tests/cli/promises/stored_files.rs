@@ -48,7 +48,12 @@ fn a_gate_passes_with_the_baseline_and_writes_the_same_result() {
     let old = fixture_json("gate.json");
     assert_eq!(new["verdict"], "passed");
     must_have_the_fields_of(&old, &new);
-    must_have_the_values_of(&old["exact"], &new["exact"]);
+    // Version 1 of a gate's result has the titles of two metrics instead of their names.
+    let exact = old["exact"]
+        .to_string()
+        .replace("evicted keys", "server.evicted_keys")
+        .replace("bytes per key", "bytes_per_key");
+    must_have_the_values_of(&serde_json::from_str(&exact).unwrap(), &new["exact"]);
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn a_gate_lists_what_it_has_not_compared() {
     assert_eq!(result["not_compared"][0]["reason"], "varies");
     let notes = result["notes"].to_string();
     assert!(
-        notes.contains("Not compared: `mix.hit_ratio` and `bytes per key` (varies"),
+        notes.contains("Not compared: `mix.hit_ratio` and `bytes_per_key` (varies"),
         "{notes}"
     );
     let compared = result["exact"]
@@ -164,11 +164,10 @@ fn a_gate_lists_what_it_has_not_compared() {
         serde_json::from_str(&place.must_end(0, "report base --output-format json").stdout)
             .unwrap();
     for (name, value) in report["metrics"]["run"].as_object().unwrap() {
-        // Two metrics have their titles as names in a gate.
-        let title = name
-            .replace("server.evicted_keys", "evicted keys")
-            .replace("bytes_per_key", "bytes per key");
-        assert!(value.is_null() || listed.contains(&&title.into()), "{name}");
+        assert!(
+            value.is_null() || listed.contains(&&name.as_str().into()),
+            "{name}"
+        );
     }
 }
 

@@ -146,10 +146,11 @@ impl Change {
         let changes = verdict
             .exact
             .iter()
-            .filter(|gate| gate.baseline > 0.0)
-            .filter_map(|gate| {
+            .zip(&verdict.exact_titles)
+            .filter(|(gate, _)| gate.baseline > 0.0)
+            .filter_map(|(gate, title)| {
                 let change = Self {
-                    metric: gate.figure.clone(),
+                    metric: title.clone(),
                     relative: gate.candidate? / gate.baseline - 1.0,
                     interval: None,
                     worse_by: gate.worse_by / gate.baseline,
