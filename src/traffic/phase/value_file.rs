@@ -6,7 +6,7 @@ use crate::Texts;
 use cachebench_model::limits;
 use cachebench_model::plan::{Split, ValueFile};
 use cachebench_model::stats::format;
-use cachebench_support::input::layout::{SAMPLE_BYTES, SEPARATORS, find_headings, texts};
+use cachebench_support::input::layout::{SEPARATORS, find_headings, texts};
 use cachebench_support::input::{EncodingError, decode, decoded, opened};
 
 /// Returns the values in `file`; there is at least one. The error is a message for the user.
@@ -30,17 +30,16 @@ pub fn read(file: &ValueFile) -> Result<Texts, String> {
     let mut content = opened::open_file(&file.path)
         .map_err(unreadable)?
         .take(most);
-    let mut bytes = Vec::new();
     let mut values = Texts::default();
     if file.column.is_none() && file.split == Split::None {
+        let mut bytes = Vec::new();
         content.read_to_end(&mut bytes).map_err(unreadable)?;
         values.push(&bytes);
         return Ok(values);
     }
-    decoded(Box::new(BufReader::new(content)), SAMPLE_BYTES as u64)
-        .and_then(|(_, mut text)| text.read_to_end(&mut bytes))
-        .map_err(unreadable)?;
-    if bytes.contains(&0) {
+    // A value can be longer than any sample, so the whole file decides how its lines end.
+    let (bytes, _) = decoded(Box::new(BufReader::new(content)), u64::MAX).map_err(unreadable)?;
+    if has_wide_line_feed(&bytes) {
         return Err(format!(
             "{name}: {}. For a single binary value, write split: none",
             EncodingError::ZeroByte
@@ -60,6 +59,15 @@ pub fn read(file: &ValueFile) -> Result<Texts, String> {
         0 => Err(format!("{name} contains no values; write one on each line")),
         _ => Ok(values),
     }
+}
+
+/// Whether the first line feed stands between zero bytes, as in UTF-16 without a byte order mark. Other zero bytes belong to the values,
+/// such as the objects that PHP serializes.
+fn has_wide_line_feed(text: &[u8]) -> bool {
+    let Some(end) = text.iter().position(|byte| *byte == b'\n') else {
+        return false;
+    };
+    text[..end].ends_with(b"\0") && text[end..].starts_with(b"\n\0")
 }
 
 /// Adds the cells below the heading `column` to `values`. They are taken as they are, without the trimming and the comments that other
@@ -89,4 +97,70 @@ fn cells(table: &[u8], column: &str, values: &mut Texts) -> Result<(), String> {
         values.push(row.get(headings.columns).unwrap_or_default());
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn values_in(bytes: &[u8], column: Option<&str>) -> Result<Vec<Vec<u8>>, String> {
+        let saved = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&saved, bytes).unwrap();
+        let values = read(&ValueFile {
+            keys: 0..1,
+            path: saved.path().to_owned(),
+            split: Split::Lines,
+            column: column.map(str::to_owned),
+            xxh128: None,
+        })?;
+        Ok(values.iter().map(<[u8]>::to_vec).collect())
+    }
+
+    fn utf16(text: &str, order: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(order).collect()
+    }
+
+    #[test]
+    fn each_encoding_and_line_end_gives_the_same_values() {
+        let long = "x".repeat(100_000);
+        let expected = [long.as_bytes(), "größe".as_bytes()];
+        for (clean, column) in [
+            (format!("{long}\ngröße\n"), None),
+            (format!("id,body\n1,{long}\n2,größe\n"), Some("body")),
+        ] {
+            for line_end in ["\n", "\r\n", "\r"] {
+                let text = clean.replace('\n', line_end);
+                let marked = format!("\u{feff}{text}");
+                for bytes in [
+                    text.into_bytes(),
+                    utf16(&marked, u16::to_le_bytes),
+                    utf16(&marked, u16::to_be_bytes),
+                    marked.into_bytes(),
+                ] {
+                    let values = values_in(&bytes, column).unwrap();
+                    assert!(values == expected, "{line_end:?} {:?}", &bytes[..4]);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_value_keeps_its_zero_bytes_and_carriage_returns() {
+        let object = "s:5:\0*\0id;";
+        let long = format!("a\r{}", "b".repeat(100_000));
+        let lines = values_in(format!("{long}\n{object}\n").as_bytes(), None);
+        assert!(lines.unwrap() == [long.as_bytes(), object.as_bytes()]);
+        let cells = values_in(format!("id,body\n1,{object}\n").as_bytes(), Some("body"));
+        assert_eq!(cells.unwrap(), [object.as_bytes()]);
+    }
+
+    #[test]
+    fn utf16_without_a_byte_order_mark_is_refused() {
+        for text in ["body\nb\n", "body\r\nb\r\n"] {
+            for bytes in [utf16(text, u16::to_le_bytes), utf16(text, u16::to_be_bytes)] {
+                let error = values_in(&bytes, None).unwrap_err();
+                assert!(error.contains("without a byte order mark"), "{error}");
+            }
+        }
+    }
 }
