@@ -38,7 +38,7 @@ impl KeyReads {
         let mut reads = Self::default();
         // Whoever uses the log reports what is wrong with it.
         if let Ok(mut trace) = Trace::new("", log, &Format::Monitor) {
-            while reads.commands < COMMANDS_MAX
+            while !reads.is_complete()
                 && let Ok(Some(request)) = trace.next()
                 && let Action::Command(words) = request.action
             {
@@ -48,20 +48,18 @@ impl KeyReads {
         reads
     }
 
-    /// Counts a command to a `master` or to one of its replicas. Only reads of whole values tell that a key's size matters: the size
-    /// of a hash says nothing about HGET.
+    /// Whether the start of the log has been counted.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.commands >= COMMANDS_MAX
+    }
+
+    /// Counts an application's command to a `master` or to one of its replicas. Only reads of whole values tell that a key's size
+    /// matters: the size of a hash says nothing about HGET.
     pub(crate) fn add(&mut self, master: usize, database: u32, words: &[Vec<u8>]) {
         self.commands += 1;
-        if self.commands > COMMANDS_MAX {
-            return;
-        }
         let Some(command) = Command::of(words) else {
             return;
         };
-        // The capture sends these itself, for random keys.
-        if command.name.starts_with("object") || matches!(command.name, "memory|usage" | "pttl") {
-            return;
-        }
         let is_whole = command.returns_whole_value(words);
         let request = Request {
             at_ns: 0,

@@ -91,10 +91,12 @@ impl Conversation {
         while !self.ignores_commands {
             match self.commands.next(&mut bytes) {
                 Ok(Some(words)) => self.unanswered.push(|encoded| {
-                    if let Some(probes) = &mut journal.probes {
+                    if !journal.has_ended(now_us)
+                        && let Some(probes) = &mut journal.probes
+                    {
                         self.wants_probe |= probes.is_due(&words, &mut self.previous_kind);
                     }
-                    let command = journal.encode(&words, encoded);
+                    let command = journal.encode(&words, now_us, encoded);
                     Sent {
                         kind: command.map_or(Kind::Plain, |command| Kind::of(command, &words)),
                         returns: command
@@ -328,6 +330,9 @@ impl Session {
 
 /// Stores the commands that a script has executed. `context` is that of its call.
 fn store_script(run: &ScriptRun, mut context: Context, journal: &mut Journal) {
+    if journal.has_ended(context.at_us) {
+        return;
+    }
     let (mut commands, mut replies) = (Commands::default(), Replies::default());
     let (mut sent, mut received, mut encoded) = (&run.commands[..], &run.replies[..], Vec::new());
     context.latency_us = 0;
@@ -336,7 +341,7 @@ fn store_script(run: &ScriptRun, mut context: Context, journal: &mut Journal) {
             return;
         };
         encoded.clear();
-        let command = journal.encode(&words, &mut encoded);
+        let command = journal.encode(&words, context.at_us, &mut encoded);
         let returns = command.map_or(Returns::Value, |command| command.arguments.returns);
         let reply = replies.next(&mut received, words.count() as u64);
         let reply = reply.ok().flatten().unwrap_or_default();

@@ -61,13 +61,23 @@ impl Journal {
         }
     }
 
-    /// Appends a command to `out` as the trace stores it, or nothing if it is too large. Returns its entry in the table of known commands.
+    pub(super) fn has_ended(&self, at_us: u64) -> bool {
+        at_us > self.until_us
+    }
+
+    /// Appends a command to `out` as the trace stores it, or nothing if it is too large or was sent after the end of the recording.
+    /// Returns its entry in the table of known commands.
     #[inline]
     pub(super) fn encode(
         &mut self,
         words: &ParsedWords<'_>,
+        at_us: u64,
         out: &mut Vec<u8>,
     ) -> Option<&'static Command> {
+        // Commands are still paired with their replies, so that the proxy closes no connection that waits for one.
+        if self.has_ended(at_us) {
+            return self.reducer.look_up(words);
+        }
         let start = out.len();
         let mut replayed_bytes = 0;
         let command = self.reducer.reduce(words, |word| {
@@ -92,7 +102,7 @@ impl Journal {
         (words, returns): (&[u8], Returns),
         reply: &[Element],
     ) {
-        if context.at_us > self.until_us {
+        if self.has_ended(context.at_us) {
             return;
         }
         if words.is_empty() {

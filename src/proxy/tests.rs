@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::io::Cursor;
 
+use super::conversation::Conversation;
+use super::journal::Journal;
 use super::trace_of;
 use cachebench_traces::key_pattern::patterns;
+use cachebench_traces::reduce::{Hashing, KeyedHash, NameHasher, Reducer};
 use cachebench_traces::trace::recorded::write::{Block, Packer, Word};
 use cachebench_traces::trace::recorded::{Context, Header};
 use cachebench_traces::trace::{Action, Format, Trace};
@@ -170,4 +173,21 @@ fn a_command_beyond_the_limit_is_refused_before_it_takes_memory() {
     let mut trace = Trace::new("t", Cursor::new(file), &Format::Monitor).unwrap();
     let error = trace.next().unwrap_err().to_string();
     assert!(error.contains("damaged"), "{error}");
+}
+
+#[test]
+fn after_the_recording_no_name_is_hashed_but_replies_are_still_awaited() {
+    let hasher = NameHasher::new(KeyedHash::new(b""), Hashing::Ids);
+    let mut journal = Journal::new(Reducer::new(hasher));
+    journal.until_us = 10;
+    let mut conversation = Conversation::new(1, None);
+    conversation.read_commands(b"GET early\r\n", 10, &mut journal);
+    conversation.read_commands(b"GET late\r\nBLPOP queue 0\r\n", 11, &mut journal);
+    conversation.read_replies(b"$-1\r\n", 12, &mut journal);
+    assert!(conversation.expects_reply());
+    conversation.read_replies(b"$-1\r\n", 13, &mut journal);
+    assert!(!conversation.expects_reply());
+    assert_eq!(journal.reducer.sample.names(), [b"early"]);
+    assert_eq!(journal.totals.commands, 1);
+    assert_eq!(journal.totals.too_large, 0);
 }

@@ -11,6 +11,15 @@ macro_rules! monitor_risk {
 }
 pub use monitor_risk;
 
+/// Lists the `words` of key names that a recording does not hash, in the form that `--keep-words` takes.
+pub fn readable_words<'a>(words: impl IntoIterator<Item = &'a String>) -> String {
+    let words: Vec<&str> = words.into_iter().map(String::as_str).collect();
+    format!(
+        "These words in key names stay readable: {}.",
+        words.join(",")
+    )
+}
+
 /// Joins names for a message: `a`, `a or b`, `a, b or c`.
 pub fn or_list<T: AsRef<str>>(names: &[T]) -> String {
     match names {

@@ -25,6 +25,7 @@ use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
 use cachebench_sizing::sample::capture::LogCost;
+use cachebench_support::words::counted;
 use cachebench_targets::{TargetError, external};
 pub use harm::USUAL_SHARE_MIN;
 pub(crate) use listener::SUSPENDED;
@@ -44,6 +45,8 @@ pub struct Recorded {
     pub commands: u64,
     /// Number of bytes in the file.
     pub bytes: u64,
+    /// Whether the log has ended because a write to its file has failed.
+    pub has_failed_write: bool,
     /// What the user should know about the recording, as complete sentences.
     pub remarks: Vec<String>,
 }
@@ -161,7 +164,8 @@ impl Prepared<'_> {
             )),
             (objection, Ok(())) => objection,
         };
-        Ok((concluded(recorded, objection, name, &cost)?, cost))
+        let recorded = concluded(recorded, reduction.unreadable_lines, objection, name, &cost)?;
+        Ok((recorded, cost))
     }
 }
 
@@ -183,13 +187,24 @@ fn end_all(end: &EarlyEnd, server: &Server, stop: &StopFlag) {
     server.is_disturbed.store(end.is_harm, Ordering::Relaxed);
 }
 
-/// Says why the log of the server `name` has ended early or is empty.
+/// Says why the log of the server `name` has ended early, lacks lines, or is empty.
 fn concluded(
     mut recorded: Recorded,
-    objection: Option<String>,
+    unreadable_lines: u64,
+    mut objection: Option<String>,
     name: String,
     cost: &LogCost,
 ) -> Result<Recorded, CaptureError> {
+    if unreadable_lines > 0 {
+        let lines = counted(unreadable_lines, "line");
+        let why = format!("{lines} of MONITOR could not be read");
+        if recorded.commands == 0 {
+            objection.get_or_insert(why);
+        } else {
+            let remark = format!("The log of {name} is incomplete, because {why}.");
+            recorded.remarks.push(remark);
+        }
+    }
     match (recorded.commands, objection) {
         (0, None) => Err(CaptureError::NoCommands(name)),
         (0, Some(why)) => {
@@ -222,10 +237,36 @@ fn write(
         }
         let received_bytes = text.len();
         let text = reduction.apply(&text);
-        file.write_all(&text)?;
+        file.write_all(&text)
+            .inspect_err(|_| recorded.has_failed_write = true)?;
         queued_bytes.fetch_sub(received_bytes, Ordering::Relaxed);
         recorded.commands += memchr::memchr_iter(b'\n', &text).count() as u64;
         recorded.bytes += text.len() as u64;
     }
     file.flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_user_is_told_of_unreadable_lines() {
+        let conclude = |commands| {
+            let recorded = Recorded {
+                commands,
+                ..Recorded::default()
+            };
+            concluded(recorded, 2, None, "cache".to_owned(), &LogCost::default())
+        };
+        assert_eq!(
+            conclude(5).unwrap().remarks,
+            ["The log of cache is incomplete, because 2 lines of MONITOR could not be read."]
+        );
+        let error = conclude(0).unwrap_err().to_string();
+        assert!(
+            error.contains("no log of cache, because 2 lines"),
+            "{error}"
+        );
+    }
 }

@@ -116,13 +116,8 @@ pub(super) fn save_log(
     record: impl FnOnce(&mut dyn Write) -> Result<(Recorded, LogCost), CaptureError>,
 ) -> anyhow::Result<(Saved, Recorded, LogCost)> {
     let mut outcome = None;
-    let mut has_failed = false;
     let written = write_private(path, |file| {
-        let mut log = LogFile {
-            file,
-            has_failed: &mut has_failed,
-        };
-        let (_, result) = outcome.insert((file.try_clone()?, record(&mut log)));
+        let (_, result) = outcome.insert((file.try_clone()?, record(file)));
         let (recorded, _) = result.as_ref().map_err(|_| ErrorKind::Other)?;
         // Redirected output may have other text before the log.
         match file.metadata()?.is_file() && standard_stream(path).is_none() {
@@ -130,37 +125,23 @@ pub(super) fn save_log(
             false => Ok(()),
         }
     });
-    if has_failed {
-        note_unwritten(path);
-    }
     let Some((mut kept, result)) = outcome else {
         written?;
         return Err(CaptureError::Nothing.into());
     };
+    let has_failed_write = match &result {
+        Ok((recorded, _)) => recorded.has_failed_write,
+        Err(error) => matches!(error, CaptureError::File(_)),
+    };
+    if has_failed_write {
+        note_unwritten(path);
+    }
     let (recorded, cost) = result?;
     let saved = or_elsewhere(written, |file| {
         kept.rewind()?;
         io::copy(&mut kept.take(recorded.bytes), file).map(drop)
     })?;
     Ok((saved, recorded, cost))
-}
-
-/// Remembers a failed write, after which the log so far is saved as usual.
-struct LogFile<'a> {
-    file: &'a File,
-    has_failed: &'a mut bool,
-}
-
-impl Write for LogFile<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write_all(bytes);
-        *self.has_failed |= written.is_err();
-        written.map(|()| bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.file.flush()
-    }
 }
 
 fn or_elsewhere(
@@ -222,7 +203,7 @@ mod tests {
             let recorded = Recorded {
                 commands: 1,
                 bytes: 6,
-                remarks: Vec::new(),
+                ..Recorded::default()
             };
             Ok((recorded, LogCost::default()))
         })

@@ -53,7 +53,7 @@ pub(super) fn beside(
     let (sample, results) = std::thread::scope(|scope| {
         let recorders = Vec::from_iter(logs.into_iter().enumerate().map(|(index, log)| {
             let path = log_path(path, index, topology.masters());
-            let mut reduction = Reduction::new(hasher, log.master().unwrap_or(index));
+            let mut reduction = Reduction::counting_reads(hasher, log.master().unwrap_or(index));
             scope.spawn(move || {
                 let saved = files::save_log(&path, |file| {
                     let recorded = log.record(length, stop, file, &mut reduction);
@@ -80,7 +80,7 @@ pub(super) fn beside(
     let results = results.into_iter().map(|(reduction, saved)| {
         let restored =
             saved.and_then(|saved| names::restore(&stored, &saved.0.path).map(|()| saved));
-        (reduction.reads, restored)
+        (reduction.into_reads(), restored)
     });
     let results: Vec<Logged> = results.collect();
     let mut capture = sample?;

@@ -86,10 +86,12 @@ pub(super) fn sample(
     );
     let mut capture = texts.capture()?;
     if let Some(((hasher, reducer), file)) = log.zip(logs.first()) {
-        names::restore(
-            &names::learn(hasher, [&reducer], Some(&capture)),
-            &file.path,
-        )?;
+        let stored = names::learn(hasher, [&reducer], Some(&capture));
+        if let Err(error) = names::restore(&stored, &file.path) {
+            let why = terminal::with_causes(&error);
+            remarks.push(format!("The capture lacks a log: {why}."));
+            logs.clear();
+        }
     }
     capture.sample.remarks.extend(remarks);
     terminal::warnings(&capture.sample.remarks);

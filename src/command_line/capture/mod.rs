@@ -424,7 +424,7 @@ fn record(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         arguments.length(),
     );
     let hasher = names::hasher(arguments.keep_names)?;
-    let mut reduction = monitor::Reduction::new(&hasher, 0);
+    let mut reduction = monitor::Reduction::new(&hasher);
     let (saved, recorded, cost) = files::save_log(&path, |file| {
         terminal::note(&format!(
             "Recording the commands of all clients of {endpoint} for {} with MONITOR. {} Ctrl-C ends this early.",

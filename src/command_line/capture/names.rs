@@ -9,6 +9,7 @@ use super::files;
 use crate::command_line::terminal;
 use cachebench_files::own_files;
 use cachebench_sizing::sample::capture::Capture;
+use cachebench_support::words::readable_words;
 use cachebench_traces::reduce::lines::{LineReducer, StoredNames};
 use cachebench_traces::reduce::{Hashing, KeyedHash, NameHasher};
 
@@ -46,22 +47,20 @@ pub(super) fn learn<'a>(
     });
     let names = StoredNames::learn(hasher, logs, keys.map(|key| key.pattern.as_str()));
     if !names.words.is_empty() {
-        let words = Vec::from_iter(names.words.iter().map(String::as_str));
-        terminal::note(&format!(
-            "These words in key names stay readable: {}.",
-            words.join(", ")
-        ));
+        terminal::note(&readable_words(&names.words));
     }
     names
 }
 
-/// Puts these words into the log at `path`. What has gone into a stream keeps their hashes.
+/// Puts these words into the log at `path`. What has gone into a stream keeps their hashes. After an error, the command
+/// fails at its end, so the caller can still save its sample.
 pub(super) fn restore(names: &StoredNames, path: &Path) -> anyhow::Result<()> {
     if names.words.is_empty() || files::is_stream(path) {
         return Ok(());
     }
     let log = File::options().read(true).write(true).open(path);
     log.and_then(|log| names.restore_in(&log))
+        .inspect_err(|_| own_files::command::note_unwritten(path))
         .with_context(|| {
             format!(
                 "cannot complete {}; capture again with another --out",

@@ -9,7 +9,7 @@ use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
 use cachebench_proxy::{Listen, Notice, Server, Summary, Totals};
 use cachebench_support::shell;
-use cachebench_support::words::{counted, monitor_risk};
+use cachebench_support::words::{counted, monitor_risk, readable_words};
 use cachebench_traces::reduce::Hashing;
 
 const FOR_CLUSTERS: &str = concat!(
@@ -158,8 +158,8 @@ fn hashed_names(hashing: Hashing, words: &[String]) -> String {
     }
     if !words.is_empty() {
         text.push_str(&format!(
-            "\nThese words in key names stay readable: {}. To keep other ones, or none: --keep-words WORD,WORD",
-            words.join(",")
+            "\n{} To keep other ones, or none: --keep-words WORD,WORD",
+            readable_words(words)
         ));
     }
     text

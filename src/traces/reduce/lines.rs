@@ -44,9 +44,9 @@ impl LineReducer {
         }
     }
 
-    /// Appends what is stored of a `line` of MONITOR to `out`, and returns its real command. A line that cannot be read is left out,
-    /// because nothing tells what is private in it.
-    pub fn monitor_line(&mut self, line: &[u8], out: &mut Vec<u8>) -> Option<&MonitorLine> {
+    /// Appends what is stored of a `line` of MONITOR to `out`, and returns its real command. Returns `None` for a line that cannot be
+    /// read. It is left out, because nothing tells what is private in it.
+    pub fn monitor_line(&mut self, line: &[u8], out: &mut Vec<u8>) -> Option<&mut MonitorLine> {
         out.extend_from_slice(self.line.read(line)?);
         self.reducer.reduce(&self.line.words(), |word| {
             self.stand_in.clear();
@@ -56,7 +56,7 @@ impl LineReducer {
         });
         out.pop();
         out.push(b'\n');
-        Some(&self.line)
+        Some(&mut self.line)
     }
 
     /// Appends what is stored of a `line` of memcached's `watch` to `out`. It has no values.

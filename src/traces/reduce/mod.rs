@@ -89,21 +89,32 @@ pub struct Reducer {
     links_members: bool,
     layouts: Layouts,
     members: Remembered,
+    /// It has no slots if names are kept.
     names: Remembered,
     buffer: Vec<u8>,
 }
 
 impl Reducer {
     pub fn new(hasher: NameHasher) -> Self {
+        let name_slots = if hasher.hashes_names() {
+            REMEMBERED_NAMES
+        } else {
+            0
+        };
         Self {
             hasher,
             sample: NameSample::default(),
             links_members: false,
             layouts: Layouts::default(),
             members: Remembered::new(REMEMBERED_MEMBERS),
-            names: Remembered::new(REMEMBERED_NAMES),
+            names: Remembered::new(name_slots),
             buffer: Vec::new(),
         }
+    }
+
+    /// Returns the command's line in the command table, for a command that is not stored.
+    pub fn look_up<'a>(&mut self, words: &impl Words<'a>) -> Option<&'static Command> {
+        self.layouts.of(words).command
     }
 
     /// Passes what is stored of each word to `store`. Returns the command's line in the command table.

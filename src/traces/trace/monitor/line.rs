@@ -42,7 +42,7 @@ fn without_wrapping(line: &[u8]) -> Cow<'_, [u8]> {
 }
 
 /// The time and the database number at the start of a line from MONITOR.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Head {
     pub(super) time_ns: u128,
     /// Number of digits after the point of the time, up to 9.
