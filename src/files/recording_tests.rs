@@ -54,14 +54,14 @@ fn written_recordings_match_the_schema() {
         fixture::zipf_read(),
         fixture::nothing(),
     ] {
-        let written: serde_json::Value = serde_json::from_str(&text(&recording)).unwrap();
+        let written: Value = serde_json::from_str(&text(&recording)).unwrap();
         let errors: Vec<String> = validator
             .iter_errors(&written)
             .map(|error| error.to_string())
             .collect();
         assert_eq!(errors, Vec::<String>::new());
         let mut broken = written;
-        broken["cells"][0]["label"] = serde_json::json!(7);
+        broken["cells"][0]["label"] = json!(7);
         assert!(
             !validator.is_valid(&broken),
             "a schema that admits everything proves nothing"
