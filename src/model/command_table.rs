@@ -308,7 +308,7 @@ impl Command {
     }
 
     /// For how long the command may wait for data; `None` if it has no timeout, or that is unknown.
-    pub fn longest_wait(&self, arguments: &[KnownArgument<'_>]) -> Option<Duration> {
+    pub(crate) fn longest_wait(&self, arguments: &[KnownArgument<'_>]) -> Option<Duration> {
         let is_block = |argument: &&KnownArgument<'_>| matches!(argument, KnownArgument::Text(text) if text.eq_ignore_ascii_case("block"));
         let mut from_option = arguments.iter().skip_while(|argument| !is_block(argument));
         let (timeout, unit_s) = if !self.has(Flag::Blocking) {

@@ -22,7 +22,7 @@ pub const CLASSES: usize = 1000;
 /// The maximum number of keys for which a run can check whether they survived.
 pub const PROBED_KEYS: u64 = 100_000_000;
 /// Up to this number of keys, a workload with a flood checks their survival without being asked to.
-pub const KEYS_PROBED_UNASKED: u64 = 20_000_000;
+pub(crate) const KEYS_PROBED_UNASKED: u64 = 20_000_000;
 /// The memory that the check of survival needs for each key of the workload, in bytes, if one thread sends the load.
 pub const SURVIVAL_BYTES_PER_KEY: u64 = 40;
 /// The maximum number of a workload's keys whose fates are followed. Of more keys, an even sample is.

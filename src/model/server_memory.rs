@@ -104,7 +104,7 @@ pub fn histogram_bytes(commands: u64) -> u64 {
 
 impl ServerMemory {
     /// All known servers with the names that users write.
-    pub const ALL: [(&'static str, Self); 5] = [
+    pub(crate) const ALL: [(&'static str, Self); 5] = [
         ("embedded", Self::Embedded),
         ("redis-7.0", Self::Redis70),
         ("redis-7.4", Self::Redis74),
@@ -173,7 +173,7 @@ impl ServerMemory {
     /// Returns the size that the allocator reserves for `bytes`. The packages of Debian use its default sizes, and official builds
     /// finer ones.
     #[must_use]
-    pub fn allocated(self, bytes: u64) -> u64 {
+    fn allocated(self, bytes: u64) -> u64 {
         match self.model() {
             Some(model) => model.allocated(bytes),
             None => heap_bytes(bytes as usize) as u64,

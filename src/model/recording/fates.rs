@@ -89,7 +89,7 @@ impl FateRecord {
     }
 
     /// `None` stands for all keys.
-    pub fn of_group(&self, group: Option<usize>) -> Option<&GroupFates> {
+    pub(crate) fn of_group(&self, group: Option<usize>) -> Option<&GroupFates> {
         group.map_or(Some(&self.all), |group| self.groups.get(group))
     }
 }

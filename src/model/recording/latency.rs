@@ -11,7 +11,7 @@ use super::records::Latency;
 use crate::stats::percentile_s;
 
 /// The percentiles of latencies that a recording lists.
-pub const PERCENTILES: [f64; 5] = [50.0, 90.0, 99.0, 99.9, 99.99];
+pub(crate) const PERCENTILES: [f64; 5] = [50.0, 90.0, 99.0, 99.9, 99.99];
 
 /// Length in bytes of the header of an HdrHistogram V2 text. The second word of the header is the length of the data.
 const HEADER_BYTES: usize = 40;

@@ -107,7 +107,7 @@ pub enum Unobserved {
 }
 
 impl Unobserved {
-    pub fn reason(self) -> &'static str {
+    pub(crate) fn reason(self) -> &'static str {
         match self {
             Self::NoEvent => "no event happened during the phase",
             Self::SkippedEvent => "the phase ended before one of its events; make it longer",
@@ -143,7 +143,7 @@ impl ShardOutage {
     }
 
     /// Whether it deserves the first place in an answer if no event explains it.
-    pub fn is_notable(&self) -> bool {
+    pub(crate) fn is_notable(&self) -> bool {
         match self.symptom {
             Symptom::Slow => false,
             Symptom::Silence => self.length_s >= NOTABLE_SILENCE_S,
@@ -172,7 +172,7 @@ impl ShardOutage {
 
     /// Whether a request `timeout` may have ended it. That closes the connections to a silent server, and new ones may reach its
     /// successor. `phases` are those of the repetition.
-    pub fn ends_with_timeout(&self, timeout: Duration, phases: &[PhaseRecord]) -> bool {
+    pub(crate) fn ends_with_timeout(&self, timeout: Duration, phases: &[PhaseRecord]) -> bool {
         let after_timeout_s = self.length_s - timeout.as_secs_f64();
         let has_timeouts = |phase: &PhaseRecord| {
             self.overlaps(&phase.times_s()) && phase.errors.contains_key("timeout")
@@ -348,7 +348,7 @@ pub struct DueRequests {
 
 impl DueRequests {
     #[must_use]
-    pub fn plus(self, other: Self) -> Self {
+    pub(crate) fn plus(self, other: Self) -> Self {
         Self {
             in_time: self.in_time.saturating_add(other.in_time),
             late: self.late.saturating_add(other.late),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::counts::{Merge, Portion};
 
 /// The largest number of different values that are counted for an operation.
-pub const VALUES_MAX: usize = 32;
+const VALUES_MAX: usize = 32;
 /// These are counted in addition.
 const EMPTY: [&str; 4] = ["nil", "0", "(empty)", "(error)"];
 

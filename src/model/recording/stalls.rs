@@ -160,7 +160,7 @@ impl StallTotal {
         }
     }
 
-    pub fn of<'a>(stalls: impl Iterator<Item = &'a Stall>) -> Self {
+    pub(crate) fn of<'a>(stalls: impl Iterator<Item = &'a Stall>) -> Self {
         stalls.fold(Self::default(), |sum, stall| Self {
             count: sum.count + 1,
             length_s: sum.length_s + stall.length_s,
@@ -228,7 +228,7 @@ impl Stalls {
     }
 
     /// The listed stalls that cachebench did not cause itself.
-    pub fn of_servers(&self) -> impl Iterator<Item = &Stall> {
+    pub(crate) fn of_servers(&self) -> impl Iterator<Item = &Stall> {
         self.list.iter().filter(|stall| !stall.is_own())
     }
 

@@ -1,16 +1,13 @@
 //! Statistics and number formatting. All code here is pure.
 //!
 //! [`summary`] describes repeated measurements, [`student_t`] gives confidence intervals of a mean and [`welch`] of a
-//! difference, [`histograms`] merges histograms and reads percentiles, [`change_points`] finds changes over time, [`signed_rank`] and
-//! [`holm`] compare pairs, and [`format`] formats numbers.
+//! difference, [`histograms`] merges histograms and reads percentiles, [`change_points`] finds changes over time, and [`format`] formats numbers.
 
 pub mod change_points;
 pub mod counts;
 pub mod format;
 pub mod histograms;
-pub mod holm;
 pub mod short_names;
-pub mod signed_rank;
 pub mod student_t;
 pub mod summary;
 mod unit;

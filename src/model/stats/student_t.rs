@@ -36,7 +36,7 @@ pub fn quantile(probability: f64, freedom: f64) -> Option<f64> {
 
 /// Returns the probability that a t-distributed variable with `freedom` degrees of freedom is below `t`.
 #[must_use]
-pub fn cumulative(t: f64, freedom: f64) -> f64 {
+pub(crate) fn cumulative(t: f64, freedom: f64) -> f64 {
     let tail = 0.5 * beta_regularised(freedom / (freedom + t * t), freedom / 2.0, 0.5);
     if t < 0.0 { tail } else { 1.0 - tail }
 }
