@@ -390,11 +390,12 @@ struct Conversion<'r, 'a> {
 impl trace::Accept for Conversion<'_, '_> {
     #[inline(always)]
     fn accept(&mut self, request: &trace::Request<'_>) -> ControlFlow<()> {
-        if let Recorded::Access(access) = request.action
+        if let Recorded::Access(mut access) = request.action
             && let Some(at_ms) = self.replay.clock.next(request.at_ns)
         {
+            let ttl_ms = self.replay.clock.ttl_of(request.at_ns, &mut access);
             let mut one = KeyUse::hashed(access, |name| self.requests.hash_of_name(name));
-            one.ttl_ms = self.replay.clock.ttl_of(request.at_ns, access, &one);
+            one.ttl_ms = one.ttl_ms.and(Some(ttl_ms));
             let kind = Kind::of_access(access.kind, &mut one, self.replay.fills);
             self.push(at_ms, one, kind);
         }

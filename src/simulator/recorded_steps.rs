@@ -295,10 +295,11 @@ impl Conversion<'_> {
     }
 
     /// Adds a request of a trace that has no commands.
-    fn access(&mut self, at_ns: u64, access: Access<'_>) {
+    fn access(&mut self, at_ns: u64, mut access: Access<'_>) {
         if self.clock.next(at_ns).is_none() {
             return;
         }
+        let ttl_ms = self.clock.ttl_of(at_ns, &mut access);
         let (mut one, mut numbered) = (KeyUse::of(access), Vec::new());
         let kind = Kind::of_access(access.kind, &mut one, self.fills);
         self.steps.sampling.count(one.used);
@@ -309,7 +310,7 @@ impl Conversion<'_> {
                 &numbered
             }
         };
-        let ttl_ms = self.clock.ttl_of(at_ns, access, &one);
+        let ttl_ms = one.ttl_ms.and(Some(ttl_ms));
         let length = one.value_bytes.map(|bytes| bytes as usize);
         let Some(key) = self.steps.simulated(0, name) else {
             return;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cachebench_model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
 use cachebench_traces::Traces;
-use cachebench_traces::key_uses::KeyUse;
+use cachebench_traces::new_ttls::NewTtls;
 use cachebench_traces::trace::{self, Access};
 use cachebench_traffic::{Arrivals, Stream};
 use cachebench_workload::nominal_rate;
@@ -146,6 +146,7 @@ pub(super) struct ReplayClock {
     interval_ms: Option<f64>,
     /// The TTL of the phase, for writes whose TTL is not recorded; 0 for none. It is not shortened yet.
     pub(super) ttl_ms: u64,
+    new_ttls: NewTtls,
 }
 
 impl ReplayClock {
@@ -179,6 +180,7 @@ impl ReplayClock {
                 Ttl::After(time) => milliseconds(time).max(1),
                 _ => 0,
             },
+            new_ttls: NewTtls::new(recorded),
         }
     }
 
@@ -235,13 +237,11 @@ impl ReplayClock {
         }
     }
 
-    /// The TTL that a row with this time gives its key, if it sets one.
+    /// The TTL that a row with this time gives its key if it sets one, or 0 for none.
     #[inline(always)]
-    pub(super) fn ttl_of(&self, at_ns: u64, access: Access<'_>, one: &KeyUse<'_>) -> Option<u64> {
-        let ttl_ms = one
-            .ttl_ms
-            .and(trace::ttl_ms(at_ns, access).or(Some(self.ttl_ms)))?;
-        Some(self.shortened(ttl_ms))
+    pub(super) fn ttl_of(&self, at_ns: u64, row: &mut Access<'_>) -> u64 {
+        let ttl_ms = self.new_ttls.apply_to_row(row).or(trace::ttl_ms(at_ns, *row));
+        self.shortened(ttl_ms.unwrap_or(self.ttl_ms))
     }
 }
 

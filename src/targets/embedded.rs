@@ -315,6 +315,10 @@ fn invalid_directive(name: &str, value: &str, error: &ConfigError) -> String {
 /// A message if the directive is unknown or does not accept the value.
 pub fn directive_support(target: &Target, directive: &Directive) -> Result<Option<String>, String> {
     let Directive { name, value } = directive;
+    // The directives of the file take its place before a server starts.
+    if name == "include" {
+        return Ok(None);
+    }
     let Some((_, known)) = directives::find(name) else {
         return Err(format!(
             "the embedded server has no directive `{name}`; {ELSEWHERE}"

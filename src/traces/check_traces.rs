@@ -74,6 +74,7 @@ pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
             )
         })?);
     }
+    crate::new_ttls::check_patterns(plan, traces)?;
     Ok(look)
 }
 

@@ -5,6 +5,7 @@ pub mod execution;
 pub mod key_numbers;
 pub mod key_pattern;
 pub mod key_uses;
+pub mod new_ttls;
 mod numbered_keys;
 pub mod reactions;
 pub mod reduce;

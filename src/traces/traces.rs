@@ -63,8 +63,14 @@ impl Traces {
         Ok(Reactions::learn(self.open(log)?, commands).with_sizes(sample))
     }
 
+    /// Whether a replay without `on_miss` learns what follows a miss. Otherwise it writes the key.
+    pub fn usually_learns(&self, trace: &RecordedTrace) -> bool {
+        trace.format == TraceFormat::Monitor
+            || trace.why_unlearnable().is_none() && self.has_refills(trace)
+    }
+
     /// Whether a table has writes after its misses. An error is reported when the trace is replayed.
-    pub fn has_refills(&self, table: &RecordedTrace) -> bool {
+    fn has_refills(&self, table: &RecordedTrace) -> bool {
         // So many reads are searched. A bulk load may come before them.
         let mut reads_left = 1_u32 << 16;
         let mut rows = 0;

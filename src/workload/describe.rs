@@ -548,7 +548,15 @@ fn trace(recorded: &RecordedTrace) -> String {
         Speed::Times(times) => format!("{times}x as fast as recorded (open loop)"),
         Speed::Unpaced => "as fast as possible (closed loop)".to_owned(),
     };
-    format!("the trace {}, {speed}", recorded.name())
+    let mut text = format!("the trace {}, {speed}", recorded.name());
+    for new in &recorded.ttls {
+        let _ = match new.ttl {
+            Ttl::After(_) if new.pattern == "*" => Ok(()),
+            Ttl::After(time) => write!(text, ", `{}` with a TTL of {}", new.pattern, words::time(time)),
+            _ => write!(text, ", `{}` without a TTL", new.pattern),
+        };
+    }
+    text
 }
 
 fn pace(pace: &Rate) -> String {

@@ -56,6 +56,7 @@ pub mod tolerance;
 pub mod trace_workload;
 pub mod traffic_commands;
 mod ttl;
+pub mod ttl_patterns;
 mod type_conflicts;
 pub mod unused;
 mod warnings;

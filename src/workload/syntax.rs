@@ -554,10 +554,12 @@ settings! {
         clients: Count = 1, in 1..=limits::CLIENTS;
         /// The maximum number of requests in flight per connection.
         pipeline: Count = 1, in 1..=limits::PIPELINE;
-        /// The time to live of written keys for which the trace has none: `none`, or a time such as `30s`.
-        ttl: Ttl = "none";
-        /// What a client sends after a read that missed: `learn` for what the recorded application sends, `set` or `nothing`.
-        on_miss: CommandText = "nothing";
+        /// The time to live that replaces the recorded ones: a time such as `30s`, `none`, or a map from patterns of key names to
+        /// these, as in `{ "page:*": 30s }`. By default, keys have the recorded times to live.
+        ttl: crate::ttl::ReplayTtls;
+        /// What a client sends after a read that missed: `learn` for what the recorded application sends, `set` or `nothing`. The
+        /// default is `learn` for a log of commands and for a table with writes after its misses, and otherwise `set`.
+        on_miss: CommandText;
     }
 
     /// Publishes messages to subscribers.

@@ -8,7 +8,7 @@ use super::from_yaml::{
 use super::json_schema::{Definitions, join};
 use super::quantity::{DURATION_PATTERN, Fraction, Number, scalar};
 use cachebench_model::limits;
-use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Ttl};
+use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, NewTtl, Operation, Ttl};
 use cachebench_support::words;
 
 /// The shortest time to live that a workload can set, because servers store times in milliseconds.
@@ -144,6 +144,41 @@ impl FromYaml for Ttl {
             { "type": "string", "pattern": DURATION_PATTERN.replace('$', "((±|\\+/?-) *[0-9.]+ *%?)?$") },
             definitions.of::<TtlDistribution>()
         ] })
+    }
+}
+
+/// The `ttl` of a replay. The pattern `*` is the last one.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ReplayTtls(pub(super) Vec<NewTtl>);
+
+impl FromYaml for ReplayTtls {
+    const NAME: &'static str = "replay_ttl";
+
+    fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
+        let read = |pattern: &str, node: &Node| {
+            let ttl = Ttl::from_yaml(node, problems)?;
+            if !matches!(ttl, Ttl::None | Ttl::After(_)) {
+                let why = "a replay accepts no distribution of times to live; write a fixed time, as in ttl: 30s";
+                problems.report(node.span, why);
+            }
+            let pattern = pattern.to_owned();
+            Some(NewTtl { pattern, ttl })
+        };
+        if !crate::ttl_patterns::is_map(node) {
+            return Some(Self(vec![read("*", node)?]));
+        }
+        let entries = node.entries().iter();
+        let mut ttls: Vec<_> = entries.filter_map(|(pattern, ttl)| read(pattern.text()?, ttl)).collect();
+        ttls.sort_by_key(|new| new.pattern == "*");
+        Some(Self(ttls))
+    }
+
+    fn schema(definitions: &mut Definitions) -> Value {
+        let ttl = json!({ "anyOf": [{ "const": "none" }, definitions.of::<Lifetime>()] });
+        json!({
+            "description": "a time to live such as 30s, none, or a map from patterns to these, such as { \"page:*\": 30s }",
+            "anyOf": [{ "const": "none" }, definitions.of::<Lifetime>(), { "type": "object", "additionalProperties": ttl }]
+        })
     }
 }
 

@@ -55,6 +55,22 @@ struct ParseState {
     included_bytes: usize,
 }
 
+/// Returns the known directives that a configuration file and its includes name, each with the value that it has in the end.
+///
+/// # Errors
+/// [`ConfigTextError`] for the first invalid line.
+pub fn written(
+    text: &[u8],
+    open: OpenBytes<'_>,
+) -> Result<Vec<(&'static str, String)>, ConfigTextError> {
+    let mut config = Config::default();
+    let mut gathered = ParseState::default();
+    config.apply_lines(text, open, &mut gathered)?;
+    let is_written = |name| directives::find(name).is_some_and(|(index, _)| gathered.seen.contains(&index));
+    let all = config.all().map(|(directive, value)| (directive.name, value));
+    Ok(all.filter(|(name, _)| is_written(name)).collect())
+}
+
 impl Config {
     /// Applies a configuration file: one directive per line, followed by its arguments, which may be quoted. `#` starts a
     /// comment. `open` reads the files of `include` directives. Unknown directives are ignored and returned.

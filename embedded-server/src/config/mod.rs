@@ -11,6 +11,8 @@ pub mod value;
 pub use crate::system::text_file::read as read_file;
 pub use directives::Directive;
 pub use file::{ConfigTextError, Scope, rewritten};
+#[doc(hidden)]
+pub use file::written;
 pub use reported_version::ReportedVersion;
 pub use value::{Value, ValueError};
 

@@ -18,7 +18,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 
 use cachebench_support::input::BadInput;
 use cachebench_support::{shell, words};
-use cachebench_workload::{self as workload, Edit, Origin, Setting};
+use cachebench_workload::{self as workload, Edit, Origin, Setting, ttl_patterns};
 use option_values::List;
 use table::{ROWS, Row};
 
@@ -56,9 +56,10 @@ impl Options {
 
     /// For a command that has no variants.
     pub(super) fn refuse_lists(&self) -> Result<(), BadInput> {
+        let has_one_ttl = ttl_patterns::combined(self.values(Setting::Ttl)).len() == 1;
         let settings = self.0.iter().map(|(row, _)| row.setting);
         settings
-            .filter(|setting| *setting != Setting::Path)
+            .filter(|setting| *setting != Setting::Path && !(*setting == Setting::Ttl && has_one_ttl))
             .try_for_each(|setting| self.only(setting).map(drop))
     }
 
@@ -110,6 +111,7 @@ impl Options {
                     );
                     continue;
                 }
+                (Setting::Ttl, ..) => values = ttl_patterns::combined(&values),
                 // For a file, no release has read `100,10kb` as one size.
                 (Setting::Values, Origin::File, Some(parts)) => values = parts,
                 // The labels of variants have these sizes in their shortest form.

@@ -126,13 +126,20 @@ pub(crate) fn items(text: &str) -> Result<List<String>, String> {
         .into())
 }
 
-/// A map of YAML and a pattern of keys can contain commas of their own.
-pub(crate) fn items_or_whole(text: &str) -> Result<List<String>, String> {
-    if text.contains(['{', '=']) {
-        whole(text)
-    } else {
-        items(text)
+/// In `page:*=10s,1m`, both TTLs are for the pattern. A map of YAML has commas of its own.
+pub(crate) fn ttls(text: &str) -> Result<List<String>, String> {
+    if text.contains('{') && !text.contains('=') {
+        return whole(text);
     }
+    let mut pattern = "";
+    let with_pattern = |item| {
+        let ttl = str::rsplit(item, '=').next().unwrap_or(item);
+        if ttl.len() < item.len() {
+            pattern = item.strip_suffix(ttl).unwrap_or_default();
+        }
+        format!("{pattern}{ttl}")
+    };
+    Ok(text.split(',').map(with_pattern).collect::<Vec<_>>().into())
 }
 
 pub(crate) fn counts(most: u64, text: &str) -> Result<List<String>, String> {

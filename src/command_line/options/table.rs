@@ -100,11 +100,12 @@ options! {
         /// has [default: as in the workload, or 100 bytes; with --keys and no file, 1kb]
         "run simulate plan"
     }
-    Ttl ["--ttl"] "TTL,..." REPEATED values::items_or_whole => {
-        /// Time to live of the written keys, such as 1h, or none; several are compared
+    Ttl ["--ttl"] "[PATTERN=]TTL,..." REPEATED values::ttls => {
+        /// Time to live of the written keys, such as 1h or none, or of some of them, as in 'page:*=10m'. It replaces the TTLs of a
+        /// trace or a capture; several for the same keys are compared
         "run bench simulate"
-        /// Plan with a different TTL, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated. Without a pattern, today's TTL of the
-        /// keys of a workload or of --keys
+        /// Plan with a different TTL, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated. Without a pattern, it is for all
+        /// keys; for a workload or --keys, it is then today's TTL
         "plan"
     }
     Zipf ["--zipf"] "EXPONENT,..." REPEATED values::exponents => {

@@ -103,6 +103,8 @@ fn log(files: &[PathBuf]) -> RecordedTrace {
         prefix: String::new(),
         content: None,
         learns: true,
+        may_learn: false,
+        ttls: Vec::new(),
     }
 }
 

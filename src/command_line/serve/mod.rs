@@ -243,7 +243,7 @@ fn with_stand_in(mut words: Vec<String>) -> Vec<String> {
 
 /// Returns the path and the text of each file that an `include` directive names. Like in Redis, a pattern such as `conf.d/*.conf` may match
 /// no file.
-fn included(path: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
+pub(super) fn included(path: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
     let files = match path.contains(['*', '?', '[']) {
         false => vec![PathBuf::from(path)],
         true => {

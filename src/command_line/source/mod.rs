@@ -2,6 +2,7 @@
 //! [`Source::resolve`] has the result checked.
 
 pub(super) mod file_kind;
+mod included;
 pub(super) mod outside_files;
 pub(super) mod test_files;
 pub(super) mod trace_args;
@@ -176,6 +177,7 @@ impl Source {
             Kind::Written(_, options) => problems.in_options(options),
             Kind::Example(..) | Kind::Trace(_) => problems,
         })?;
+        let has_default_policy = resolved.has_default(Setting::Policy);
         let plan = &mut resolved.plan;
         match &self.kind {
             Kind::File {
@@ -195,6 +197,8 @@ impl Source {
             Kind::Trace(trace) => trace.replayed_by(plan),
             Kind::Written(..) => {}
         }
+        plan.try_change_all(|own| included::read_into(own, changes.is_simulated, has_default_policy))?;
+        trace_args::decide_on_miss(plan);
         let work = if changes.is_simulated {
             Work::Simulation
         } else {

@@ -36,7 +36,7 @@ pub(crate) struct ReadingArgs {
     #[arg(long, value_name = "UNIT")]
     time_unit: Option<TimeNotation>,
     /// What to do when a read in the trace misses [default: learn for a log of commands and for a table with writes after its
-    /// misses, otherwise set. On a server, the formats twitter, kvcache and lcs always default to set]
+    /// misses, otherwise set]
     #[arg(long, value_enum, value_name = "ACTION")]
     on_miss: Option<OnMiss>,
     /// Finding out how a trace is read already surveys it, so the command goes on with these.
@@ -160,19 +160,7 @@ impl TraceArgs {
         options: &Options,
         deferred: &[Setting],
     ) -> anyhow::Result<Resolved> {
-        let mut reading = self.reading.clone();
-        let mut paths = options.values(Setting::Path).iter();
-        let sets_ttl = options.has(Setting::Ttl) || paths.any(|path| path.contains(".ttl"));
-        // `learn` refuses a TTL, which these formats have always accepted.
-        if sets_ttl
-            && matches!(
-                reading.format(trace),
-                Ok(TraceFormat::Twitter | TraceFormat::Kvcache | TraceFormat::Lcs)
-            )
-        {
-            reading.on_miss.get_or_insert(OnMiss::Set);
-        }
-        let source = reading.source(trace, &self.more, Replaying::Simulator)?;
+        let source = self.reading.source(trace, &self.more, Replaying::Simulator)?;
         let mut changes = source.changes(options, true);
         changes.defer(deferred);
         for edit in &changes.edits {
@@ -251,6 +239,8 @@ impl ReadingArgs {
             prefix: String::new(),
             content: None,
             learns: true,
+            may_learn: false,
+            ttls: Vec::new(),
         };
         if let (Some(OnMiss::Learn), Some(why)) = (self.on_miss, recorded.why_unlearnable()) {
             return Err(BadInput(format!("--on-miss: {why}")));
@@ -264,7 +254,7 @@ impl ReadingArgs {
         };
         let on_miss = self
             .on_miss
-            .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces, replaying));
+            .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces));
         let trace = TraceSource {
             name: (replaying == Replaying::Simulator).then(|| name.to_owned()),
             files: recorded.files,
@@ -344,14 +334,26 @@ impl ReadingArgs {
     }
 }
 
-fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces, replaying: Replaying) -> OnMiss {
-    // Gates on servers have baselines of the other formats with `set`, which must stay comparable.
-    let is_table = recorded.why_unlearnable().is_none()
-        && (replaying == Replaying::Simulator || matches!(recorded.format, TraceFormat::Csv(_)));
-    match recorded.format == TraceFormat::Monitor || is_table && traces.has_refills(recorded) {
-        true => OnMiss::Learn,
-        false => OnMiss::Set,
+fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces) -> OnMiss {
+    if traces.usually_learns(recorded) {
+        OnMiss::Learn
+    } else {
+        OnMiss::Set
     }
+}
+
+/// Gives the tables of `replay` phases without `on_miss` the default that they have without a workload.
+pub(super) fn decide_on_miss(plan: &mut Plan) {
+    let traces = Traces::default();
+    plan.change_all(|own| {
+        for trace in own.traces_mut() {
+            if std::mem::take(&mut trace.may_learn) {
+                // Only the rows of a trace that learns are read as commands, which the search for refills needs.
+                trace.learns = true;
+                trace.learns = traces.usually_learns(trace);
+            }
+        }
+    });
 }
 
 fn no_table(source: &Path) -> BadInput {

@@ -13,6 +13,7 @@ use crate::job::Job;
 use cachebench_model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
 use cachebench_support::system;
 use cachebench_support::threads::locked;
+use cachebench_traces::new_ttls::NewTtls;
 use cachebench_traces::reactions::{Cue, Outcomes, Reactions, Script};
 use cachebench_traces::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
 use cachebench_traces::trace::timestamps::spread;
@@ -67,6 +68,7 @@ struct Round {
     names: NumberedText,
     sending: Sending,
     ttl_ms: u64,
+    new_ttls: NewTtls,
     queues: Vec<WorkerQueue>,
     /// The requests of the group: for each its recorded time, the index of its worker, and its index in that worker's chunk.
     requests: Vec<(u64, usize, usize)>,
@@ -231,6 +233,7 @@ impl TraceReplay {
                 Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
                 _ => 0,
             },
+            new_ttls: NewTtls::new(recording),
             queues,
             requests: Vec::new(),
             is_table: recording.format != Format::Monitor,
@@ -475,10 +478,12 @@ impl WorkerQueue {
 
 impl Round {
     /// Adds an operation on a single key to the chunk of the worker that is responsible for the key.
-    fn access(&mut self, at_ns: u64, access: Access<'_>) {
-        self.has_ttls |= access.ttl_s.is_some_and(|ttl_s| ttl_s > 0);
+    fn access(&mut self, at_ns: u64, mut access: Access<'_>) {
+        let recorded_ms = access.ttl_s.map_or(self.ttl_ms, |ttl_s| u64::from(ttl_s) * 1000);
+        let ttl_ms = self.new_ttls.apply_to_row(&mut access).unwrap_or(recorded_ms);
+        self.has_ttls |= ttl_ms > 0;
         let queue = queue_of(&access.key, self.queues.len());
-        let recorded = self.recorded(at_ns, access);
+        let recorded = self.recorded(at_ns, access, ttl_ms);
         self.encoded.clear();
         match access.key {
             Key::Id(number) => self.names.append(number, &mut self.encoded),
@@ -557,7 +562,7 @@ impl Round {
         Some(chunk)
     }
 
-    fn recorded(&self, at_ns: u64, access: Access<'_>) -> Recorded {
+    fn recorded(&self, at_ns: u64, access: Access<'_>, ttl_ms: u64) -> Recorded {
         let (operation, condition) = match access.kind {
             Kind::Get => (READ, Condition::None),
             Kind::Set => (WRITE, Condition::None),
@@ -574,11 +579,7 @@ impl Round {
             operation,
             condition,
             size: access.size,
-            ttl_ms: self.sending.shortened_ttl(
-                access
-                    .ttl_s
-                    .map_or(self.ttl_ms, |ttl_s| u64::from(ttl_s) * 1000),
-            ),
+            ttl_ms: self.sending.shortened_ttl(ttl_ms),
         }
     }
 }

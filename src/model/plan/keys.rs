@@ -49,6 +49,34 @@ impl KeySpace {
     }
 }
 
+impl super::Plan {
+    /// Whether a phase draws keys that have this `pattern`, or whose key space has it as its name.
+    pub fn generates_keys_like(&self, pattern: &str) -> bool {
+        let mut patterns = self.keys.templates().map(Template::pattern);
+        let is_known = self.keys.spaces.iter().any(|space| space.name == pattern)
+            || patterns.any(|own| covers(pattern, &own));
+        is_known && self.loads().any(|load| load.recorded.is_none())
+    }
+}
+
+/// Whether `name` has the parts of `pattern` in order, with anything in the place of each `*`.
+pub fn covers(pattern: &str, name: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = parts.next().and_then(|start| name.strip_prefix(start)) else {
+        return false;
+    };
+    let Some(end) = parts.next_back() else {
+        return rest.is_empty();
+    };
+    for part in parts {
+        match rest.split_once(part) {
+            Some((_, after)) => rest = after,
+            None => return false,
+        }
+    }
+    rest.ends_with(end)
+}
+
 /// A text that contains one number, such as `key-{i}`: `before`, the number in decimal digits, and `after`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Template {
@@ -61,6 +89,22 @@ pub struct Template {
 }
 
 impl Template {
+    /// The pattern of all its texts, such as `key-*`.
+    pub fn pattern(&self) -> String {
+        format!("{}*{}", self.before, self.after)
+    }
+
+    /// Reads doubled braces as single ones, as a command template does. Values keep theirs, because they may be JSON.
+    #[must_use]
+    pub fn as_key_name(self) -> Self {
+        let single = |text: &str| text.replace("{{", "{").replace("}}", "}");
+        Self {
+            before: single(&self.before),
+            after: single(&self.after),
+            ..self
+        }
+    }
+
     /// A template with `before`, then the number without padding, and no text after it.
     #[must_use]
     pub fn numbered(before: impl Into<String>) -> Self {

@@ -376,6 +376,22 @@ pub struct RecordedTrace {
     pub content: Option<TraceContent>,
     /// Whether the trace itself decides what follows a miss.
     pub learns: bool,
+    /// Whether the workload has no `on_miss`, and `learns` must still be decided from the rows of the table.
+    #[serde(skip)]
+    pub may_learn: bool,
+    /// The TTLs that replace the recorded ones. The first pattern that matches a key counts. Where none does, the `ttl` of the phase
+    /// is for the writes that the trace gives no TTL.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ttls: Vec<NewTtl>,
+}
+
+/// The TTL that a replay gives to some keys of its trace.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct NewTtl {
+    /// The pattern of their names, such as `page:*`.
+    pub pattern: String,
+    /// A fixed time, or none.
+    pub ttl: Ttl,
 }
 
 impl RecordedTrace {

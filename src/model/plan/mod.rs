@@ -74,9 +74,10 @@ pub use keys::{
 pub use labels::Labels;
 pub use load::{Action, Load, NumberedFormat, Phase, RecordedTrace, TraceColumns, TraceFormat};
 pub use load::{
-    FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
+    FanOut, KeyDistribution, NewTtl, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
+pub use keys::covers;
 pub use masked::{hide_scripts, may_have_passwords, texts_mut};
 pub use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;

@@ -1,6 +1,7 @@
 //! Patterns in sentences and in options.
 
 use super::fitted::{Fitted, FittedPattern};
+use cachebench_model::plan::covers;
 use cachebench_model::stats::format;
 
 /// Maximum number of patterns that a sentence names.
@@ -38,7 +39,7 @@ pub(crate) fn options_for(
 ) -> String {
     let is_matched = |pattern: &&FittedPattern| {
         let mut wider = patterns.iter().filter(|one| chosen(one));
-        wider.any(|one| matches(&one.name, &pattern.name))
+        wider.any(|one| covers(&one.name, &pattern.name))
     };
     let mut named: Vec<&FittedPattern> = patterns.iter().filter(is_matched).collect();
     named.sort_by_key(|one| std::cmp::Reverse(one.name.len()));
@@ -48,16 +49,6 @@ pub(crate) fn options_for(
         .collect();
     options.dedup();
     options.join(" ")
-}
-
-/// Whether `name` has the parts of `pattern` in order, with anything in the place of each `*`.
-fn matches(pattern: &str, name: &str) -> bool {
-    match pattern.split_once('*') {
-        None => pattern == name,
-        Some((start, rest)) => name.strip_prefix(start).is_some_and(|name| {
-            (0..=name.len()).any(|at| name.get(at..).is_some_and(|end| matches(rest, end)))
-        }),
-    }
 }
 
 #[cfg(test)]

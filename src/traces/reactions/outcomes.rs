@@ -41,6 +41,16 @@ pub(super) enum Origin {
 }
 
 impl Cue {
+    /// The cue of a command that is added after this one, and is sent under the same condition.
+    pub(crate) fn for_follower(&self) -> Self {
+        Self {
+            is_added: true,
+            is_initial: self.is_initial,
+            when: self.when,
+            ..Self::default()
+        }
+    }
+
     /// Makes it the default, but keeps the memory of its lists.
     #[inline]
     pub(super) fn reset(&mut self) {

@@ -20,6 +20,7 @@ use super::outcomes::{Cue, Look, Origin};
 use super::uses::{Act, Mark, Use, some};
 use super::{Reactions, State};
 use crate::key_uses::number;
+use crate::new_ttls::NewTtls;
 use crate::trace::Exchange;
 use crate::trace::replayed::Replayed;
 use cachebench_model::command_table::Command;
@@ -48,6 +49,7 @@ struct Settings {
     /// The value and the TTL for a key that the log never writes. A TTL of 0 means none.
     values: ValueGenerator,
     ttl_ms: u64,
+    new_ttls: NewTtls,
     /// Whether the commands stand for the rows of a table, where an empty value is one without a size.
     is_table: bool,
     /// For each pattern, whether its keys can turn stale.
@@ -110,14 +112,16 @@ impl Script {
         for (kind, stale_ms) in reactions.log.kinds.iter().zip(&reactions.inferred.stale_ms) {
             can_be_stale[kind.pattern] |= stale_ms.is_some();
         }
+        let new_ttls = load.recorded.as_deref().map(NewTtls::new).unwrap_or_default();
         let settings = Settings {
             mode: Mode::of(load),
             limit: load.until.count().unwrap_or(u64::MAX),
             values,
             ttl_ms: match load.ttl {
-                Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
+                Ttl::After(time) if new_ttls.is_empty() => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
                 _ => 0,
             },
+            new_ttls,
             is_table: load
                 .recorded
                 .as_ref()
@@ -134,7 +138,7 @@ impl Script {
 
     /// Passes on the next command of the log, and the added ones up to its time.
     pub fn accept(&mut self, one: &Replayed<'_>, send: &mut dyn Sink) {
-        self.playing().accept(one, send);
+        self.play(send, |playing, send| playing.accept(one, send));
     }
 
     /// Like [`Self::accept`], for a log that is [in memory](Reactions::coverage_in_memory). Returns false after its last command.
@@ -147,27 +151,30 @@ impl Script {
             position: &mut self.position,
         };
         let uses = log.of_command(number);
+        self.settings.new_ttls.around(send, |send| {
         if uses.len() == 1 {
             playing.accept_interned((number, uses.start), &mut self.rebuilt, send);
         } else if let Some(command) = self.rebuilt.command(log, number) {
             playing.accept(&command, send);
         }
+        });
         number < log.commands
     }
 
     /// Passes on the commands that are added after the end of the log, at the time of that end.
     pub fn finish(&mut self, send: &mut dyn Sink) {
         while let Some((_, added)) = self.position.due.pop(u64::MAX) {
-            self.playing().send_added(added, send);
+            self.play(send, |playing, send| playing.send_added(added, send));
         }
     }
 
-    fn playing(&mut self) -> Playing<'_> {
-        Playing {
+    fn play(&mut self, send: &mut dyn Sink, step: impl FnOnce(&mut Playing<'_>, &mut dyn Sink)) {
+        let mut playing = Playing {
             reactions: &self.reactions,
             settings: &self.settings,
             position: &mut self.position,
-        }
+        };
+        self.settings.new_ttls.around(send, |send| step(&mut playing, send));
     }
 }
 

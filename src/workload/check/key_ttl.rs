@@ -1,22 +1,19 @@
 //! The `ttl` of keys and key spaces, for the phases that have none of their own.
 
-use super::key_classes::setting_for_traffic;
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::syntax::{Keys, Workload};
 use cachebench_model::plan::{Effect, Load, Operation, Plan, Space, Ttl};
 
-/// One setting for each key space, or one for all keys. A key space with traffic has its TTL in its own commands.
+/// One setting for each key space, or one for all keys.
 fn written(workload: &Workload) -> Vec<Spanned<Ttl>> {
     match workload.keys.get() {
         None => Vec::new(),
-        Some((Keys::One(one), _)) => vec![one.ttl.clone()],
+        Some((Keys::One(keys), _)) => vec![keys.ttl.clone()],
         Some((Keys::Spaces(entries), _)) => {
-            Vec::from_iter(entries.0.iter().map(|(_, space)| match space.get() {
-                Some((space, _)) if setting_for_traffic(space).is_none() => space.ttl.clone(),
-                _ => Spanned::default(),
-            }))
+            let spaces = entries.0.iter().map(|(_, space)| space.get());
+            spaces.map(|space| space.map(|(space, _)| space.ttl.clone()).unwrap_or_default()).collect()
         }
     }
 }
@@ -86,7 +83,9 @@ pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
             load.options.space_ttls.get(index).unwrap_or(&load.ttl) == ttl
                 && reaches(load, (index, &plan.keys.spaces), Operation::expires)
         };
-        if !plan.loads().any(sets_it) {
+        // A `traffic` phase has the TTL in the commands of the key space.
+        let traffic = plan.key_traffic.as_ref().and_then(|all| all.spaces.get(index));
+        if traffic.is_none_or(|space| space.ttl != *ttl) && !plan.loads().any(sets_it) {
             cx.report(span, "`ttl` has no effect, because no phase without a `ttl` of its own sends `set` or `pexpire` for these keys; \
                 add such a phase, write `then: pexpire` in an operation, or remove `ttl` (a replay and an application have their own)");
         }

@@ -14,7 +14,7 @@ use cachebench_model::limits;
 use cachebench_model::plan::elements::{FIELD, MEMBER};
 use cachebench_model::plan::{
     Argument, ArgumentPart, CommandOptions, Effect, FollowUp, KeyChoice, KeyDistribution, KeyType,
-    Load, Operation, Ttl, chain,
+    Load, Operation, Phase, Ttl, chain,
 };
 
 /// A larger collection is written with several commands, so that no command blocks the server for long.
@@ -25,7 +25,7 @@ const BATCH: u32 = limits::KEYS_PER_REQUEST as u32;
 pub(super) struct Shape {
     key_type: KeyType,
     elements: u32,
-    /// Whether the workload gives `elements`. If not, its templates fill the keys in their own way.
+    /// Whether the workload gives `elements`, or writes the keys with `set`. If not, its templates fill the keys in their own way.
     is_sized: bool,
 }
 
@@ -67,6 +67,26 @@ pub(super) fn of(workload: &Workload, cx: &Context<'_>) -> Vec<Shape> {
                 .collect()
         }
     }
+}
+
+/// Notes the collections that `phases` write with `set` or as the traffic of their key space. Returns whether that changes a shape.
+pub(super) fn note_writes(shapes: &mut [Shape], phases: &[Phase], keys: &Keys) -> bool {
+    let mut is_changed = false;
+    for load in phases.iter().filter_map(Phase::load) {
+        for operation in &load.operations {
+            for (space, _) in reached_spaces(operation, load, keys) {
+                if let Some(shape) = shapes.get_mut(space)
+                    && shape.key_type.is_collection()
+                    && !shape.is_sized
+                    && operation.words == traffic_commands::written(shape.key_type, shape.elements)
+                {
+                    shape.is_sized = true;
+                    is_changed = true;
+                }
+            }
+        }
+    }
+    is_changed
 }
 
 impl Shape {

@@ -230,7 +230,8 @@ fn space(
     let start = before.last().map_or(0, |last| last.keys.end);
     let spelt = space
         .name
-        .value_or(|| Template::numbered(format!("{name}:")));
+        .value_or(|| Template::numbered(format!("{name}:")))
+        .as_key_name();
     if let Some(same) = before
         .iter()
         .find(|space| may_collide(&space.spelt, &spelt))

@@ -54,7 +54,7 @@ pub(super) fn phases(
     cx.is_too_long(span, list.len(), limits::PHASES, "phases");
     list.truncate(limits::PHASES);
     let of_spaces = keys.spaces.iter().map(|space| largest(&space.values));
-    let data = Data {
+    let mut data = Data {
         ttls: super::key_ttl::of(workload),
         shapes: super::key_types::of(workload, cx),
         keys,
@@ -63,12 +63,19 @@ pub(super) fn phases(
         verifies: values.are_verified(),
         has_application: workload.has_application(),
     };
-    let phases = list.iter().zip(names(&list, cx));
-    let phases = phases.map(|((phase, beside), name)| {
-        let action = action(phase, &name, &data, cx);
-        Phase::new(name, *beside, action)
-    });
-    phases.collect()
+    let names = names(&list, cx);
+    let build = |data: &Data<'_>| -> Vec<Phase> {
+        let phases = list.iter().zip(&names);
+        phases.map(|((phase, beside), name)| Phase::new(name.clone(), *beside, action(phase, name, data, cx))).collect()
+    };
+    let warnings = cx.warnings.borrow().len();
+    let phases = build(&data);
+    // Only the finished phases show which keys `set` writes, and a template in any of them must then choose among those elements.
+    if cx.problems.count() > 0 || !super::key_types::note_writes(&mut data.shapes, &phases, keys) {
+        return phases;
+    }
+    cx.warnings.borrow_mut().truncate(warnings);
+    build(&data)
 }
 
 /// A phase, and whether it starts together with the phase before it, as in `parallel`.

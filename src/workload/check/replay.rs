@@ -38,33 +38,25 @@ const FILLED: [&str; 3] = ["get", "mget", "getex"];
 /// Converts a `replay` phase to the load of the plan.
 pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Load {
     let format = format(phase, cx);
-    let recorded = RecordedTrace {
-        learns: (phase.on_miss.get()).is_some_and(|(word, _)| word.0.eq_ignore_ascii_case("learn")),
+    let on_miss = phase.on_miss.get();
+    let mut recorded = RecordedTrace {
+        learns: on_miss.map_or(format == TraceFormat::Monitor, |(word, _)| word.0.eq_ignore_ascii_case("learn")),
+        may_learn: false,
+        ttls: phase.ttl.value().0,
         files: files(&phase.file, cx),
         speed: speed(&phase.speed, &format, cx),
         format,
         prefix: String::new(),
         content: None,
     };
-    let ttl = phase.ttl.value();
+    recorded.may_learn = on_miss.is_none() && !recorded.learns && recorded.why_unlearnable().is_none();
+    let ttl = ttl_of_all_keys(&mut recorded);
     if let (true, Some(why), Some(span)) = (
         recorded.learns,
         recorded.why_unlearnable(),
         phase.on_miss.span(),
     ) {
         cx.report(span, why);
-    }
-    if let (true, Some(span)) = (
-        recorded.learns && recorded.format != TraceFormat::Monitor && ttl != Ttl::None,
-        phase.ttl.span(),
-    ) {
-        cx.report(span, "with `on_miss: learn`, a table gives the TTLs itself; remove `ttl`, or write `on_miss: set`");
-    }
-    if let (false, Some(span)) = (matches!(ttl, Ttl::None | Ttl::After(_)), phase.ttl.span()) {
-        cx.report(
-            span,
-            "a replay accepts no distribution of times to live; write a fixed time, as in ttl: 30s",
-        );
     }
     let ends = (&phase.limit, &phase.for_);
     let named = ("replay", cx.document);
@@ -77,6 +69,22 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
         recorded: Some(Box::new(recorded)),
         ..Load::of(operations(phase, cx), 0..keys)
     }
+}
+
+/// Returns the TTL of the pattern `*`. It leaves the list if the trace has no TTLs that it would replace.
+fn ttl_of_all_keys(trace: &mut RecordedTrace) -> Ttl {
+    let Some(ttl) = trace.ttls.iter().find(|new| new.pattern == "*").map(|new| new.ttl) else {
+        return Ttl::None;
+    };
+    let replaces = match &trace.format {
+        TraceFormat::Csv(columns) => columns.ttl.is_some() || columns.operation.is_some() && ttl != Ttl::None,
+        TraceFormat::Ids | TraceFormat::Numbered(_) | TraceFormat::OracleGeneral => false,
+        _ => true,
+    };
+    if !replaces {
+        trace.ttls.pop();
+    }
+    ttl
 }
 
 /// The paths of the trace files. A relative path starts at the folder of the workload file.
@@ -184,7 +192,8 @@ fn operations(phase: &syntax::Replay, cx: &Context<'_>) -> Vec<Operation> {
             cx.report(span, words::unknown("value of `on_miss`", command, &known));
             None
         }
-        _ => None,
+        Some(_) => None,
+        None => Some(crate::traffic_commands::on_miss(1)),
     };
     let counted = |(name, effect): (&str, Effect)| Operation {
         name: name.to_owned(),

@@ -237,8 +237,7 @@ impl Described {
     fn warn(&self, plan: &Plan, cx: &Context<'_>) {
         let loads = plan.phases.iter().enumerate();
         let loads = loads.filter_map(|(index, phase)| Some((index, &phase.name, phase.load()?)));
-        let (own, others): (Vec<_>, Vec<_>) =
-            loads.partition(|(index, ..)| self.traffic.requests_before(*index).is_some());
+        let own: Vec<_> = loads.filter(|(index, ..)| self.traffic.requests_before(*index).is_some()).collect();
         let has_ttl = self.traffic.spaces.iter().any(|one| one.ttl != Ttl::None);
         let closed = own.iter().find(|(index, _, load)| {
             load.pace == Rate::Closed && self.traffic.fill(*index).is_none()
@@ -257,39 +256,7 @@ impl Described {
             cx.warn("the `traffic` phases have different `clients`; if their numbers of threads differ too, other keys are alive after \
                 the change, which causes misses; give these phases the same `clients`");
         }
-        for (space, data) in plan.keys.spaces.iter().zip(&self.traffic.spaces) {
-            let writes = |load: &Load| {
-                let is_generated = load.recorded.is_none() && load.fan_out.is_none();
-                is_generated
-                    && load
-                        .operations
-                        .iter()
-                        .any(|one| writes_plainly(one, load, (&space.keys, data), plan))
-            };
-            let expires = data.ttl != Ttl::None;
-            if let Some((_, name, _)) = others.iter().find(|(.., load)| expires && writes(load)) {
-                cx.warn(format!("`{name}` writes keys without a time to live to the key space `{}`, whose `ttl` applies \
-                    only to `traffic` phases. Such keys never expire, and volatile policies cannot evict them; give `{name}` a `ttl` \
-                    or other `keys`, or fill the cache with a `traffic` phase", space.name));
-            }
-        }
     }
-}
-
-/// Whether `operation` of `load` can write one of `keys` as a whole, without a TTL.
-fn writes_plainly(
-    operation: &Operation,
-    load: &Load,
-    (keys, data): (&Range<u64>, &SpaceTraffic),
-    plan: &Plan,
-) -> bool {
-    let own = operation
-        .space
-        .and_then(|index| plan.keys.spaces.get(index));
-    let drawn = own.map_or(&load.keys, |space| &space.keys);
-    let is_typed =
-        load.ttl == Ttl::None && operation.words == written(data.key_type, data.elements);
-    (operation.keeps_value() || is_typed) && drawn.start < keys.end && keys.start < drawn.end
 }
 
 fn spaces(workload: &Workload) -> &[(Spanned<String>, Spanned<syntax::Space>)] {

@@ -225,7 +225,7 @@ fn write_one(setting: Setting, name: &str, node: &Node, tree: &mut Node) -> Resu
                 .ok_or("a running server counts its own memory; leave this option out")?;
             put(settings, name, node.clone());
         }
-        Setting::Ttl if !has_application(tree) => write_ttl_of_keys(node, tree)?,
+        Setting::Ttl if !crate::ttl_patterns::is_map(node) => write_ttl_of_keys(node, tree)?,
         Setting::Clients => write_clients(node, tree),
         Setting::Duration | Setting::Rate if !name.starts_with(Dimension::OF_KEYS) => {
             paths::set_in_measured_phases(tree, name, node)?
@@ -247,6 +247,7 @@ pub(crate) fn write_compared(name: &str, node: &Node, tree: &mut Node) -> Result
             Ok(())
         }
         Dimension::RATE => write_rate(node, tree),
+        Dimension::TTL if crate::ttl_patterns::is_map(node) => crate::ttl_patterns::write(node, tree),
         Dimension::TTL => write_ttl(node, tree),
         DISTRIBUTION => write_distribution(node, tree),
         OPERATIONS => write_operations(node, tree),
@@ -273,7 +274,7 @@ fn write_clients(node: &Node, tree: &mut Node) {
 fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
     let known = spaces(tree);
     match path.trim_start_matches(Dimension::OF_KEYS).split_once('.') {
-        Some((space, _)) if !known.iter().any(|name| name == space) => {
+        Some((space, _)) if !known.iter().any(|name| name == space) && crate::ttl_patterns::in_path(path).is_none() => {
             Err(words::unknown("key space", space, &known))
         }
         _ => paths::set(tree, path, node.clone(), node.span),
@@ -350,7 +351,10 @@ fn write_rate(node: &Node, tree: &mut Node) -> Result<(), String> {
 }
 
 /// Gives the keys one TTL in place of those of the phases. Only a replay needs its own.
-fn write_ttl_of_keys(node: &Node, tree: &mut Node) -> Result<(), String> {
+pub(crate) fn write_ttl_of_keys(node: &Node, tree: &mut Node) -> Result<(), String> {
+    if has_application(tree) {
+        return write_ttl(node, tree);
+    }
     let phases = phases_with(tree, "for");
     let has_own_keys = phases.iter().any(|(kind, _)| kind != "replay");
     for (kind, settings) in phases {
@@ -502,7 +506,7 @@ pub(crate) fn spaces(tree: &Node) -> Vec<String> {
 }
 
 /// The names of the key spaces; empty if the workload has keys of one kind.
-fn spaces_with_settings(tree: &Node) -> Vec<String> {
+pub(crate) fn spaces_with_settings(tree: &Node) -> Vec<String> {
     let first = entries(field(tree, "keys")).first();
     if first.is_some_and(crate::syntax::is_key_space) {
         spaces(tree)

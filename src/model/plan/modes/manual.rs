@@ -33,6 +33,8 @@ mod tests {
             prefix: String::new(),
             content: None,
             learns: false,
+            may_learn: false,
+            ttls: Vec::new(),
         }));
         let phase = |load| Phase::new(String::new(), false, Action::Load(load));
         plan.phases = vec![phase(generated), phase(replayed)];

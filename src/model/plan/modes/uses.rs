@@ -215,8 +215,8 @@ impl Uses {
         self.add(&row::FAN_OUT, fan_out.is_some());
         if let Some(trace) = recorded {
             #[rustfmt::skip]
-            let RecordedTrace { files, format, speed, prefix, content, learns } = &**trace;
-            self.always(&row::REPLAY, (files, prefix, content));
+            let RecordedTrace { files, format, speed, prefix, content, learns, may_learn: _, ttls } = &**trace;
+            self.always(&row::REPLAY, (files, prefix, content, ttls));
             self.add(&row::UNPACED_REPLAY, is_timed && *speed == Speed::Unpaced);
             let is_log = *format == TraceFormat::Monitor || *learns;
             self.add(&row::TRAFFIC_AND_LOG, is_log && plan.key_traffic.is_some());

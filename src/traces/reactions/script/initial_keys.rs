@@ -19,7 +19,7 @@ impl Script {
         };
         self.position.initial_keys += 1;
         if key.lookup < self.reactions.log.uses_before(self.settings.limit) {
-            self.playing().send_initial(key, send);
+            self.play(send, |playing, send| playing.send_initial(key, send));
         }
         true
     }
