@@ -14,7 +14,6 @@ use super::options::shared::Out;
 use super::plan::sources::SourceArgs;
 use super::terminal;
 use super::terminal::long_step::LongStep;
-use cachebench_planning::patterns::PatternRules;
 use cachebench_planning::workload_writer::{Traffic, names};
 use cachebench_sizing::details::KeySpaceName;
 use cachebench_support::input::BadInput;
@@ -61,7 +60,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let step = LongStep::begin("analysing the traffic", false);
     let predictor = arguments
         .sources
-        .read(PatternRules::default())?
+        .read()?
         .fit(1.0, |_, predictor| predictor)?;
     if let Some(disagreement) = predictor.disagreement() {
         return Err(BadInput(disagreement.to_string()).into());

@@ -53,7 +53,7 @@ pub fn database_objective(plan: &Plan, limit_per_s: f64) -> Result<String, BadIn
 pub enum Sought {
     #[default]
     Size,
-    /// With the name of a key space.
+    /// With a pattern, or the name of a key space.
     Ttl(Option<String>),
 }
 
@@ -71,7 +71,7 @@ impl FromStr for Sought {
             Some(name) if !name.is_empty() => Ok(Self::Ttl(Some(name.to_owned()))),
             _ if text == "ttl" => Ok(Self::Ttl(None)),
             _ if ["size", "capacity"].contains(&text) => Ok(Self::Size),
-            _ => Err("write `size`, `ttl`, or `ttl:NAME` with the name of a key space"),
+            _ => Err("write `size`, `ttl`, or `ttl:NAME` with a pattern or the name of a key space"),
         }
     }
 }
@@ -100,7 +100,7 @@ pub fn ttl_setting(plan: &Plan, space: Option<&str>) -> Result<(String, Edit), B
         .map(|space| space.name.as_str())
         .collect();
     match (space, &names[..]) {
-        (Some(name), [_, _, ..]) if names.contains(&name) => {
+        (Some(name), _) if name.contains(['*', '?']) || names.len() > 1 && names.contains(&name) => {
             let path = format!("keys.{name}.ttl");
             Ok((path.clone(), Edit::at(FIND, &path, "")))
         }
@@ -109,7 +109,7 @@ pub fn ttl_setting(plan: &Plan, space: Option<&str>) -> Result<(String, Edit), B
             Edit::new(FIND, Setting::Ttl, Vec::new()),
         )),
         (_, []) => Err(BadInput(format!(
-            "{FIND}: the workload has no named key spaces; write `--find ttl`"
+            "{FIND}: the workload has no named key spaces; write `--find ttl`, or a pattern as in `--find 'ttl:page:*'`"
         ))),
         (_, [first, ..]) => Err(BadInput(format!(
             "{FIND}: name the key space whose TTL is sought, as in `--find ttl:{first}`; the workload has {}",

@@ -3,7 +3,7 @@
 use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
 use super::{contents, described, figures, log, sizes};
-use crate::workload_writer::collections;
+use crate::workload_writer::{collections, names::words};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::ServerVersion;
@@ -20,7 +20,7 @@ use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_sizing::predict::watch_alone;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
-use cachebench_traces::Traces;
+use cachebench_traces::{Traces, key_pattern};
 use cachebench_traces::reactions::SampledSizes;
 use cachebench_workload::{POLICY, directive, eviction};
 
@@ -114,8 +114,8 @@ impl Loaded {
         };
         let policy_warning = loaded.default_policy_warning(&limits);
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
-        let mut warnings = loaded.rules.check(&patterns)?;
-        warnings.extend(hit_ratio_warning.into_iter().chain(policy_warning));
+        loaded.rules.check(&patterns)?;
+        let warnings = hit_ratio_warning.into_iter().chain(policy_warning).collect();
         Ok((loaded, warnings))
     }
 
@@ -158,6 +158,9 @@ impl Loaded {
 
     /// Takes the classes from the workload, and returns the names of its patterns.
     fn describe(&mut self, plan: &Plan) -> Result<Vec<String>, BadInput> {
+        let spaces = plan.keys.spaces.iter();
+        let known: Vec<_> = spaces.map(|space| (space.name.clone(), space.spelt.pattern())).collect();
+        self.rules.resolve_names(&known);
         let converted = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
         .ok_or_else(|| BadInput("the workload has 0 reads and stores no keys; add a phase such as `read: { on_miss: set }`".to_owned()))?;
         if let Some(capture) = self.sampled.capture.take() {
@@ -217,6 +220,16 @@ impl Loaded {
         let names = source
             .as_ref()
             .map_or(Vec::new(), |source| source.names.clone());
+        // Other replays are simulated, which gives them their TTLs.
+        if let Some((log, _)) = self.requests.as_ref().and_then(log::commands) {
+            self.rules.add_ttls_of(log);
+        }
+        if self.rules.has_names() {
+            let shares = sampled.capture.iter().flat_map(Capture::shares);
+            let patterns = shares.map(|(pattern, _)| pattern).chain(key_pattern::patterns(&names));
+            let known: Vec<_> = patterns.map(|pattern| (words(&pattern), pattern)).collect();
+            self.rules.resolve_names(&known);
+        }
         let groups = Groups::new(&self.rules, sampled.capture.as_mut(), &names);
         if let Some((plan, source)) = self.requests.as_ref().zip(source) {
             let hit_ratio = hit_ratio(&self.given, sampled);
@@ -257,7 +270,7 @@ impl Loaded {
         Ok(patterns.into_keys().collect())
     }
 
-    pub fn has_sample(&self) -> bool {
+    fn has_sample(&self) -> bool {
         self.sampled.capture.is_some()
     }
 
@@ -313,6 +326,10 @@ impl Loaded {
 
     /// What a watch says about today's traffic without a model, which is missing for this `reason`.
     pub fn watched_alone(&self, policies: &[String], reason: &str) -> Option<Outlook> {
+        // A watch shows nothing about other TTLs.
+        if self.rules.has_ttls() {
+            return None;
+        }
         let mut outlook = watch_alone::outlook(
             &self.sources(&|_| PatternOptions::default()),
             policies,

@@ -23,7 +23,7 @@ const NAMES_MAX: usize = 20_000;
 const BYTES_BESIDE_SAMPLE_MAX: usize = 700_000_000;
 
 /// Returns the log of commands that `plan` replays, if it does nothing else, and how many of its commands.
-fn commands(plan: &Plan) -> Option<(&RecordedTrace, u64)> {
+pub(crate) fn commands(plan: &Plan) -> Option<(&RecordedTrace, u64)> {
     let [phase] = plan.phases.as_slice() else {
         return None;
     };

@@ -1,9 +1,10 @@
 //! The options of `cachebench plan` that name patterns of keys, and the patterns that get a model of their own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use embedded_server::text::glob;
 
+use cachebench_model::plan::{NewTtl, RecordedTrace, Ttl};
 use cachebench_sizing::fit::evidence::PatternOptions;
 use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::sample::capture::{Capture, largest};
@@ -15,6 +16,7 @@ use cachebench_workload::{share, time_to_live};
 
 /// The pattern of the keys that fit no other.
 const OTHERS: &str = "*";
+const TTL: &str = "--ttl";
 /// Maximum number of patterns in all options together.
 const OPTIONS_MAX: usize = 40;
 
@@ -53,24 +55,57 @@ impl PatternRules {
     }
 
     pub fn constant(&mut self, given: &[String]) -> Result<(), BadInput> {
-        let with_pattern = |text: &String| {
-            if text.contains('=') {
-                text.clone()
-            } else {
-                format!("{OTHERS}={text}")
-            }
-        };
-        let given = Vec::from_iter(given.iter().map(with_pattern));
-        self.add_with_values(("--constant", "share", "page:*=20%"), &given, |text| {
+        self.add_with_values(("--constant", "share", "page:*=20%"), &with_patterns(given), |text| {
             share(text).map(Statement::Constant)
         })
     }
 
+    /// A TTL without a pattern is for the keys that no pattern names.
     pub fn ttl(&mut self, given: &[String]) -> Result<(), BadInput> {
-        self.add_with_values(("--ttl", "TTL", "page:*=10m"), given, |ttl| match ttl {
+        let mut given = with_patterns(given);
+        given.sort_by_key(|text| text.starts_with("*="));
+        self.add_with_values((TTL, "TTL", "page:*=10m"), &given, |ttl| match ttl {
             "none" => Ok(Statement::Ttl(f64::INFINITY)),
             time => time_to_live(time).map(|time| Statement::Ttl(time.as_secs_f64())),
-        })
+        })?;
+        let mut patterns = BTreeSet::new();
+        match self.0.iter().find(|(option, pattern, _)| *option == TTL && !patterns.insert(pattern)) {
+            Some((_, pattern, _)) => Err(BadInput(format!(
+                "{TTL} takes one value for `{pattern}` here; run the command once for each"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Adds the setting `ttl` of a replay, which comes after the options.
+    pub(crate) fn add_ttls_of(&mut self, trace: &RecordedTrace) {
+        for NewTtl { pattern, ttl } in &trace.ttls {
+            let ttl_s = match ttl {
+                Ttl::After(time) => time.as_secs_f64(),
+                _ => f64::INFINITY,
+            };
+            self.0.push(("ttl:", pattern.clone(), Statement::Ttl(ttl_s)));
+        }
+    }
+
+    pub(crate) fn has_ttls(&self) -> bool {
+        self.0.iter().any(|(.., statement)| matches!(statement, Statement::Ttl(_)))
+    }
+
+    /// Whether an option names keys without a wildcard, and so may mean the name of a key space.
+    pub(crate) fn has_names(&self) -> bool {
+        self.0.iter().any(|(_, given, _)| !given.contains(['*', '?']))
+    }
+
+    /// Lets the options name a pattern by the name of its key space. `known` has each name with its pattern.
+    pub(crate) fn resolve_names(&mut self, known: &[(String, String)]) {
+        for (_, given, _) in &mut self.0 {
+            if known.iter().all(|(_, pattern)| pattern != given)
+                && let Some((_, pattern)) = known.iter().find(|(name, _)| name == given)
+            {
+                given.clone_from(pattern);
+            }
+        }
     }
 
     pub fn keep(&mut self, given: &[String]) -> Result<(), BadInput> {
@@ -168,33 +203,34 @@ impl PatternRules {
             .collect()
     }
 
-    /// Checks that each option has matched one of the `patterns`. Only `--growth` may be left without effect, because the question
-    /// about it then stays open.
-    pub(crate) fn check(&self, patterns: &[String]) -> Result<Vec<String>, BadInput> {
-        let mut warnings = Vec::new();
-        let unused = self
-            .0
-            .iter()
-            .filter(|(_, given, _)| !patterns.iter().any(|pattern| covers(given, pattern)));
-        for (option, given, statement) in unused {
-            let start = format!("{option} {given}: no key name matches this pattern");
-            let known = format!("the keys have names like {}", patterns.join(", "));
-            match statement {
-                Statement::Growth(_) => {
-                    warnings.push(format!("{start}, so it has no effect; {known}"))
-                }
-                _ if *option == "--database"
-                    && given.starts_with(|first: char| first.is_ascii_digit()) =>
-                {
-                    return Err(BadInput(format!(
-                        "{start}; {known}. For the rate that the database can handle, write `--database-limit {given}`"
-                    )));
-                }
-                _ => return Err(BadInput(format!("{start}; {known}; write one of these"))),
-            }
-        }
-        Ok(warnings)
+    /// Checks that each option has matched one of the `patterns`.
+    pub(crate) fn check(&self, patterns: &[String]) -> Result<(), BadInput> {
+        let is_used = |given: &str| patterns.iter().any(|pattern| covers(given, pattern));
+        let Some((option, given, _)) = self.0.iter().find(|(_, given, _)| !is_used(given)) else {
+            return Ok(());
+        };
+        let advice = if *option == "--database" && given.starts_with(|first: char| first.is_ascii_digit()) {
+            format!(". For the rate that the database can handle, write `--database-limit {given}`")
+        } else {
+            "; write one of these".to_owned()
+        };
+        Err(BadInput(format!(
+            "{option} {given}: no key name matches this pattern; the keys have names like {}{advice}",
+            patterns.join(", ")
+        )))
     }
+}
+
+/// Makes the values without a pattern apply to all keys.
+fn with_patterns(given: &[String]) -> Vec<String> {
+    let with_pattern = |text: &String| {
+        if text.contains('=') {
+            text.clone()
+        } else {
+            format!("{OTHERS}={text}")
+        }
+    };
+    given.iter().map(with_pattern).collect()
 }
 
 /// Whether the pattern of an option covers a pattern of the sources.

@@ -318,11 +318,13 @@ impl<'a> Prediction<'a> {
         } else {
             &curve.policy
         };
+        let ttls = if self.outlook.has_new_ttls { " and the new TTL" } else { "" };
+        let policy = format!("{policy}{ttls}");
         let second = (caches.len() > 1).then(|| format!(", and {large} would {}", most.outcome()));
         // Without a measured hit ratio, no other sentence tells about today's size.
         if let [_, stated, _] = &caches[..]
             && !self.are_given
-            && self.outlook.hit_ratio.is_none()
+            && (self.outlook.hit_ratio.is_none() || self.outlook.has_new_ttls)
         {
             return Some(format!(
                 "With {policy}, {} would {}. Half the memory would {}{}.",
@@ -602,6 +604,7 @@ mod tests {
             masters: 1,
             empty_bytes: 0.0,
             has_measured_traffic: true,
+            has_new_ttls: false,
             turnover: None,
             watch: None,
             unevictable_share: None,

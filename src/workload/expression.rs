@@ -297,6 +297,10 @@ fn number(unit: Unit, part: TextPart<'_>) -> Result<f64, TextProblem> {
 
 /// Parses a metric such as `mix.latency.p99`, and returns it with its unit.
 fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), TextProblem> {
+    if let Some(text) = with_name_of_space(part.text, names.plan) {
+        let named = TextPart { start: 0, text: &text };
+        return metric(named, names).map_err(|problem| part.problem(problem.message));
+    }
     if let Some(measure) = fates::metric(part, names.plan) {
         return measure.map(|measure| (AnyMetric::Run(measure), measure.definition().unit));
     }
@@ -308,6 +312,7 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), Te
     }
     let (subject, rest) = part.split().unwrap_or((part, part));
     let phase = |phase: &Phase| phase.name == subject.text;
+    let is_space = names.plan.keys.spaces.iter().any(|space| space.name == subject.text);
     let metric = match subject.text {
         _ if subject.text == part.text => {
             return Err(part.problem(format!(
@@ -322,10 +327,23 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), Te
                 Some(metric) => metric?,
                 None => metric_of_phase(index, rest, names)?,
             },
+            None if is_space && let Some(index) = names.default_phase && let Some(metric) = metric_of_part(index, part, names) => metric?,
             None => return Err(unknown_subject(subject, names)),
         },
     };
     Ok((metric, metric.definition().unit))
+}
+
+/// Replaces the pattern of a key space in a metric by its name, as in `day.session:*.hit_ratio`.
+fn with_name_of_space(text: &str, plan: &Plan) -> Option<String> {
+    let dotted = format!(".{text}.");
+    plan.keys.spaces.iter().find_map(|space| {
+        // A pattern is written without the prefix that a run puts before its keys.
+        let pattern = space.spelt.pattern();
+        let prefix = plan.keys.name.before.strip_suffix("key-")?;
+        let (before, after) = dotted.split_once(&format!(".{}.", pattern.strip_prefix(prefix)?))?;
+        Some(format!("{before}.{}.{after}", space.name).trim_matches('.').to_owned())
+    })
 }
 
 /// Whether `text` begins with the name of a phase or of another part of the run, such as `server`, even if the name is

@@ -147,6 +147,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Known::Keys(loaded) => loaded,
         Known::Figures(figures) => {
             drop(step);
+            refuse_for_figures(arguments)?;
             let (given, sampled) = *figures;
             return plan_figures(
                 arguments,
@@ -155,7 +156,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             );
         }
     };
-    complete(arguments, &loaded, &mut request);
+    complete(arguments, &loaded, &mut request)?;
     let planned = loaded.fit(
         request.traffic_factor,
         |sources, predictor| match predictor.mismatch() {
@@ -224,7 +225,8 @@ fn planned_figures(
     Ok(plan)
 }
 
-fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> anyhow::Result<Exit> {
+/// Refuses the options whose effect only the keys can show.
+fn refuse_for_figures(arguments: &Arguments) -> Result<(), BadInput> {
     let own = [
         (!arguments.keep.is_empty(), "--keep"),
         (!arguments.database.is_empty(), "--database"),
@@ -239,8 +241,18 @@ fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> any
     let own = own
         .into_iter()
         .filter_map(|(is_given, option)| is_given.then_some(option));
-    for option in own.chain(arguments.sources.options_for_keys()) {
-        terminal::ignored(option, "figures show no keys; add a workload or a capture");
+    match own.chain(arguments.sources.options_for_keys()).next() {
+        Some(option) => Err(BadInput(format!(
+            "{option} needs to know the keys, which figures do not show; leave it out, describe the keys with --keys or a workload, or \
+             add a capture"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> anyhow::Result<Exit> {
+    if arguments.sources.pattern_names {
+        terminal::ignored("--pattern-names", "a plan from figures writes no workload");
     }
     let (report, format) = (report::from_figures::describe(plan), arguments.format);
     let written = report::write_page(
@@ -300,8 +312,8 @@ fn question(arguments: &Arguments) -> anyhow::Result<(PlanRequest, Wishes)> {
     let mut rates = prices.nodes.iter().map(|node| node.requests_per_s);
     if arguments.node_rate.is_some() && !prices.nodes.is_empty() && rates.all(|rate| rate.is_some())
     {
-        let why = "the price list has `requests` for each node; remove the option or the column";
-        terminal::ignored("--node-rate", why);
+        let why = "--node-rate: the price list has `requests` for each node; remove the option or the column";
+        return Err(BadInput(why.to_owned()).into());
     }
     let request = PlanRequest {
         traffic_factor: factor(arguments.traffic.as_deref())?,
@@ -341,7 +353,6 @@ fn known(arguments: &Arguments) -> anyhow::Result<Known> {
     let mut rules = PatternRules::default();
     rules.keep(&arguments.keep)?;
     rules.database(&arguments.database)?;
-    rules.ttl(&arguments.sources.ttls().0)?;
     rules.constant(&arguments.constant)?;
     let given = Given {
         used_bytes: arguments.used_memory,
@@ -352,15 +363,11 @@ fn known(arguments: &Arguments) -> anyhow::Result<Known> {
 }
 
 /// Completes the `request` from the sources.
-fn complete(arguments: &Arguments, loaded: &Loaded, request: &mut PlanRequest) {
-    if arguments.database_rate.is_some() && !loaded.is_described() {
-        terminal::ignored(
-            "--database-rate",
-            "the plan takes the queries from the misses and refills in its sources",
-        );
-    }
-    if arguments.used_memory.is_some() && loaded.has_sample() {
-        terminal::ignored("--used-memory", "the sample shows the memory");
+fn complete(arguments: &Arguments, loaded: &Loaded, request: &mut PlanRequest) -> Result<(), BadInput> {
+    if !loaded.is_described() && (arguments.database_rate.is_some() || arguments.used_memory.is_some()) {
+        let why = "--database-rate and --used-memory are for a plan from figures or a workload; leave them out, because a sample or a \
+                   log shows the misses and the memory";
+        return Err(BadInput(why.to_owned()));
     }
     (request.server, request.requests_per_s) =
         (loaded.server.memory(), loaded.given.requests_per_s);
@@ -370,6 +377,7 @@ fn complete(arguments: &Arguments, loaded: &Loaded, request: &mut PlanRequest) {
             "memcached has no replicas, so the plan has none, whatever --replicas says. The speed and the memory reserve of a node are those of Redis.",
         );
     }
+    Ok(())
 }
 
 fn rise_s(arguments: &Arguments) -> Result<f64, BadInput> {

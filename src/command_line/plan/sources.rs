@@ -140,12 +140,32 @@ impl SourceArgs {
 
     pub(crate) fn print_workload(&self) -> anyhow::Result<Exit> {
         let why = "--print-workload needs a workload or --keys; `cachebench fit` writes a workload for other sources";
-        let (resolved, assumptions) = self.workload()?.ok_or_else(|| BadInput(why.to_owned()))?;
-        let (ttls, _) = self.ttls();
+        let mut edits = self.edits();
+        let (mut resolved, mut assumptions) = self.workload(&edits)?.ok_or_else(|| BadInput(why.to_owned()))?;
+        let maxmemory = self.today.maxmemory.filter(|bytes| *bytes > 0).map(|bytes| format!("{bytes}b"));
+        let todays = [
+            (Setting::Rate, self.options.only(Setting::Rate)?, "--rate"),
+            (Setting::MemoryLike, self.options.only(Setting::MemoryLike)?, "--memory-like"),
+            (Setting::Policy, self.today.maxmemory_policy.as_deref(), "--maxmemory-policy"),
+            (Setting::Capacity, maxmemory.as_deref(), "--maxmemory"),
+        ];
+        let mut words = self.options.words(&[Setting::Policy]);
+        for (setting, value, option) in todays {
+            let Some(value) = value.map(str::to_owned) else {
+                continue;
+            };
+            let with_value = edits.with(setting, vec![value.clone()]);
+            // A replay has no rate, and a real server no `memory-like`. Such an option stays in the command.
+            if let Ok(Some(workload)) = self.workload(&with_value) {
+                (resolved, assumptions) = workload;
+                edits = with_value;
+            } else {
+                words += &options::words(option, &[value]);
+            }
+        }
         let command = format!(
-            "cachebench plan FILE{}{}, with the same --traffic and other options for the plan",
-            self.options.words(self.for_plan()),
-            options::words("--ttl", &ttls)
+            "cachebench plan FILE{words}{}, with the same --traffic and other options for the plan",
+            options::words("--ttl", &self.ttls().0)
         );
         source::print(
             &resolved,
@@ -162,10 +182,10 @@ impl SourceArgs {
     }
 
     /// The values of --ttl that the plan shall try, and those that say what a workload has today.
-    pub(crate) fn ttls(&self) -> (Vec<String>, Vec<String>) {
+    fn ttls(&self) -> (Vec<String>, Vec<String>) {
         let has_workload = self.describes_keys() || self.workload_file().is_some();
         let all = self.options.values(Setting::Ttl).iter().cloned();
-        all.partition(|text| text.contains('=') || !has_workload && !self.is_of_simulation)
+        all.partition(|text| text.contains('=') || !has_workload)
     }
 
     /// The settings whose options say what is known of today, or what the plan shall try, instead of changing the workload.
@@ -184,13 +204,13 @@ impl SourceArgs {
     }
 
     /// The workload among the sources, or that of --keys, with what it assumes.
-    fn workload(&self) -> anyhow::Result<Option<(Resolved, Vec<String>)>> {
+    fn workload(&self, edits: &Options) -> anyhow::Result<Option<(Resolved, Vec<String>)>> {
         if !self.is_of_simulation {
-            self.edits().refuse_lists()?;
+            edits.refuse_lists()?;
         }
         if self.describes_keys() {
             let source = Source::of_keys();
-            let mut changes = source.changes(&self.edits(), true);
+            let mut changes = source.changes(edits, true);
             let today = Today {
                 precedes_plan: true,
                 ..self.today.of_keys()
@@ -201,7 +221,7 @@ impl SourceArgs {
             return Ok(None);
         };
         let source = Source::file(file, false, None)?;
-        let changes = source.changes(&self.edits(), true);
+        let changes = source.changes(edits, true);
         let resolve = if self.is_of_simulation {
             Source::resolve_or_ignore_set
         } else {
@@ -225,8 +245,8 @@ impl SourceArgs {
     }
 
     /// Like [`Self::read_any`], for a command that needs keys.
-    pub(crate) fn read(&self, rules: PatternRules) -> anyhow::Result<Loaded> {
-        let lack = match self.read_any(rules, Given::default())? {
+    pub(crate) fn read(&self) -> anyhow::Result<Loaded> {
+        let lack = match self.read_any(PatternRules::default(), Given::default())? {
             Known::Keys(loaded) => return Ok(*loaded),
             Known::Figures(_) if self.source.is_some() => "the output of INFO shows no keys; add",
             Known::Figures(_) => "there is no SOURCE; give",
@@ -234,7 +254,7 @@ impl SourceArgs {
         Err(BadInput(format!("{lack} an RDB file or a log, or sample the server with `cachebench capture redis://HOST --out keys.json`")).into())
     }
 
-    /// Reads all files. `rules` are the options with patterns apart from `--growth`, and `given` has further figures.
+    /// Reads all files. `rules` are the options with patterns apart from `--growth` and `--ttl`, and `given` has further figures.
     pub(crate) fn read_any(&self, mut rules: PatternRules, given: Given) -> anyhow::Result<Known> {
         let named = self
             .options
@@ -255,6 +275,7 @@ impl SourceArgs {
             ..given
         };
         rules.growth(&self.growth)?;
+        rules.ttl(&self.ttls().0)?;
         if let Some(option) = self
             .edits()
             .names()
@@ -297,7 +318,6 @@ impl SourceArgs {
             (self.options.has(Setting::MemoryLike), "--memory-like"),
             (!self.growth.is_empty(), "--growth"),
             (self.today.sizes.is_some(), "--sizes"),
-            (self.pattern_names, "--pattern-names"),
         ];
         all.into_iter()
             .filter_map(|(is_given, option)| is_given.then_some(option))
@@ -308,9 +328,8 @@ impl SourceArgs {
             return Ok(None);
         };
         if files.samples() > 0 {
-            let why = "the sizes are those of the sample among the sources; remove one of the two";
-            terminal::ignored("--sizes", why);
-            return Ok(None);
+            let why = "--sizes: the sample among the sources has the sizes already; remove one of the two";
+            return Err(BadInput(why.to_owned()).into());
         }
         if self.today.sizes_of_caches().is_some() {
             return Err(BadInput("--sizes takes a file with the sizes of keys; for the sizes of the cache, use `simulate --capacity`".to_owned()).into());
@@ -344,7 +363,7 @@ impl SourceArgs {
                     .map_or(Path::new("--keys"), PathBuf::as_path),
             )?,
         }
-        let Some((resolved, assumptions)) = self.workload()? else {
+        let Some((resolved, assumptions)) = self.workload(&self.edits())? else {
             return Ok(None);
         };
         assumptions.iter().for_each(|text| terminal::note(text));

@@ -17,7 +17,7 @@ pub(super) struct Goal {
     #[arg(long, value_name = "RATE")]
     database_limit: Option<String>,
     /// What to search for the goal: `size` for the smallest cache, `ttl` for the shortest TTL, or `ttl:NAME` for that of one key space
-    /// [default: size]
+    /// or pattern [default: size]
     #[arg(long, value_name = "WHAT")]
     pub(super) find: Option<Sought>,
 }

@@ -30,7 +30,6 @@ use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::{Family, PolicyKind};
 use cachebench_planning::goal::{Sought, ttl_setting};
-use cachebench_planning::patterns::PatternRules;
 use cachebench_planning::size_search::{self, Findings, Method};
 use cachebench_planning::steady::{auto_warm_up, computed};
 use cachebench_planning::ttl_search;
@@ -124,11 +123,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     }
     let with_ttls = |ttls: Edit| match is_workload(source) {
         true => arguments.resolve_workload(source, Some(ttls)),
-        false => trace.resolve(
-            source,
-            &options.with(Setting::Ttl, ttls.values),
-            arguments.deferred(),
-        ),
+        false => trace.resolve_with(source, options, arguments.deferred(), Some(ttls)),
     };
     let recording = answer(arguments, resolved.plan, &with_ttls, false)?;
     save_and_print(&recording, arguments)
@@ -215,6 +210,10 @@ fn answer(
     let Some(Sought::Ttl(space)) = &arguments.goal.find else {
         return of_plan(arguments, plan, counts_living_keys);
     };
+    if space.is_none() && arguments.options.values(Setting::Ttl).iter().any(|ttl| ttl.contains('=')) {
+        let why = "`--find ttl` would replace the TTLs of --ttl; name the keys whose TTL is sought, as in `--find 'ttl:page:*'`";
+        return Err(BadInput(why.to_owned()).into());
+    }
     let (name, mut edit) = ttl_setting(&plan, space.as_deref())?;
     let recording = ttl_search::search(&name, |ttls| {
         edit.values = ttls;
@@ -403,6 +402,10 @@ fn publish_study(arguments: &Arguments, mut study: report::study::Study) -> anyh
 
 fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     arguments.goal.refuse_for_capture()?;
+    if arguments.fates {
+        let why = "--fates needs the requests of a trace or a workload; write one with `cachebench fit FILE`, and simulate that";
+        return Err(BadInput(why.to_owned()).into());
+    }
     let sources = arguments.sources(source)?;
     if arguments.today.maxmemory.is_some() && sources.has_only_logs() {
         terminal::warning(
@@ -415,9 +418,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
         capture::capacities(&arguments.sizes()?)?,
     );
     let policies = capture::policy_names(&arguments.policies()?)?;
-    let loaded = LongStep::run("reading the capture", false, || {
-        sources.read(PatternRules::default())
-    })?;
+    let loaded = LongStep::run("reading the capture", false, || sources.read())?;
     let goal = goals.iter().copied().reduce(f64::max);
     let outlook = capture::outlook(&loaded, policies, &sizes, goal)?;
     // The report leaves them out, because a hit ratio that is inferred from the log would stand beside the measured one.

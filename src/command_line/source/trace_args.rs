@@ -160,8 +160,19 @@ impl TraceArgs {
         options: &Options,
         deferred: &[Setting],
     ) -> anyhow::Result<Resolved> {
+        self.resolve_with(trace, options, deferred, None)
+    }
+
+    /// Like [`Self::resolve`], with the TTLs that a search tries.
+    pub(crate) fn resolve_with(
+        &self,
+        trace: &Path,
+        options: &Options,
+        deferred: &[Setting],
+        ttls: Option<Edit>,
+    ) -> anyhow::Result<Resolved> {
         let source = self.reading.source(trace, &self.more, Replaying::Simulator)?;
-        let mut changes = source.changes(options, true);
+        let mut changes = source.changes(options, true).replacing(ttls);
         changes.defer(deferred);
         for edit in &changes.edits {
             if matches!(edit.setting, Setting::Keys | Setting::KeySize)

@@ -69,7 +69,7 @@ pub use key_traffic::{
     KeyClass, KeyFill, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
 };
 pub use keys::{
-    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
+    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values, covers,
 };
 pub use labels::Labels;
 pub use load::{Action, Load, NumberedFormat, Phase, RecordedTrace, TraceColumns, TraceFormat};
@@ -77,7 +77,6 @@ pub use load::{
     FanOut, KeyDistribution, NewTtl, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
-pub use keys::covers;
 pub use masked::{hide_scripts, may_have_passwords, texts_mut};
 pub use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;

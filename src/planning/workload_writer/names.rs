@@ -23,16 +23,22 @@ pub fn of(model: &Model, keeps_words: bool) -> Vec<KeySpaceName> {
     names.collect()
 }
 
-/// Returns a name for the key space of a pattern that is not `taken` yet, such as `user-cart` for `user:*:cart`.
-fn with_words(pattern: &str, taken: &mut BTreeSet<String>) -> String {
+/// The name of a key space for a pattern, such as `user-cart` for `user:*:cart`.
+pub(crate) fn words(pattern: &str) -> String {
     const LETTERS_MAX: usize = 24;
     let words = pattern.split(|letter: char| !letter.is_ascii_alphabetic());
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    let mut base = words.join("-").to_ascii_lowercase();
-    base.truncate(LETTERS_MAX);
-    if base.is_empty() {
-        base.push_str("other");
+    let mut name = words.join("-").to_ascii_lowercase();
+    name.truncate(LETTERS_MAX);
+    if name.is_empty() {
+        name.push_str("other");
     }
+    name
+}
+
+/// Returns a name for the key space of a pattern that is not `taken` yet.
+fn with_words(pattern: &str, taken: &mut BTreeSet<String>) -> String {
+    let base = words(pattern);
     let numbered = (2..).map(|number| format!("{base}-{number}"));
     let mut names = std::iter::once(base.clone()).chain(numbered);
     names

@@ -182,6 +182,15 @@ impl Predictor {
         ttls.filter(|ttl_s| ttl_s.is_finite()).fold(DAY_S, f64::max)
     }
 
+    /// Gives `scenario` the TTLs that the user has asked for.
+    pub(crate) fn with_new_ttls(&self, scenario: Scenario) -> Scenario {
+        let patterns = self.fitted.patterns.iter();
+        Scenario {
+            ttls_s: patterns.map(|pattern| pattern.options.new_ttl_s).collect(),
+            ..scenario
+        }
+    }
+
     pub(crate) fn scenario_of_today(&self, factor: f64) -> Scenario {
         Scenario {
             is_today: true,

@@ -27,6 +27,8 @@ pub struct Outlook {
     pub empty_bytes: f64,
     /// Whether the curves are for the same traffic and the same memory per key as that hit ratio.
     pub has_measured_traffic: bool,
+    /// Whether the curves are for other TTLs than today's.
+    pub has_new_ttls: bool,
     /// Present if it evicts, so that only a watch shows what more memory would hold.
     pub turnover: Option<Turnover>,
     pub watch: Option<Observation>,

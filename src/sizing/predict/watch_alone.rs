@@ -68,6 +68,7 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
         masters: sources.nodes().round() as u64,
         empty_bytes: maxmemory(0.0),
         has_measured_traffic: true,
+        has_new_ttls: false,
         turnover: watched.turnover(),
         watch: Some(Observation::new(
             &watched,

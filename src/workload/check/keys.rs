@@ -57,7 +57,7 @@ pub(super) fn keys(
     };
     Keys {
         count,
-        name: one.name.value_or(|| Template::numbered("key-")),
+        name: one.name.value_or(|| Template::numbered("key-")).as_key_name(),
         spaces: Vec::new(),
     }
 }

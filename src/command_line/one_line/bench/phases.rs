@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Arguments;
-use super::suite::{self, Test};
+use super::suite::{self, Preparation, Role, Test};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
 use crate::command_line::options;
@@ -160,21 +160,34 @@ fn tests(mut tests: Vec<Test>, arguments: &Arguments) -> Result<(Map, Vec<Map>, 
         tests.iter_mut().for_each(count_together);
     }
     let templates = Templates::new(tests.iter().flat_map(|test| &test.commands), PADDING);
+    // Without -r, the number of a key only chooses the hash tag.
+    let tags = if arguments.cluster {
+        u64::from(SLOTS)
+    } else {
+        1
+    };
+    let keys = arguments.keys.unwrap_or(tags).max(1);
     let (mut phases, mut titles) = (Vec::new(), Vec::new());
     for Test {
         name,
-        title,
+        role,
         commands,
     } in tests
     {
         let label = commands.last().map(Command::label).unwrap_or_default();
         let operations = Map::of(&label, send(templates.of(&commands)?));
-        let Some(title) = title else {
-            let once = Map::of("name", name)
-                .with("warm_up", "true")
-                .with("count", 1);
-            phases.push(Map::of("mix", once.with("operations", operations)));
-            continue;
+        let title = match role {
+            Role::Measured(title) => title,
+            Role::Prepares(preparation) => {
+                let phase = Map::of("name", name).with("warm_up", "true");
+                let phase = match preparation {
+                    Preparation::Once => phase.with("count", 1),
+                    Preparation::EachKey => phase.and(filling(keys, arguments)),
+                    Preparation::EachRequest => phase.and(filling(arguments.requests.unwrap_or(REQUESTS), arguments)),
+                };
+                phases.push(Map::of("mix", phase.with("operations", operations)));
+                continue;
+            }
         };
         phases.extend(measured(
             &name,
@@ -185,17 +198,18 @@ fn tests(mut tests: Vec<Test>, arguments: &Arguments) -> Result<(Map, Vec<Map>, 
         ));
         titles.push((name, title));
     }
-    // Without -r, the number of a key only chooses the hash tag.
-    let tags = if arguments.cluster {
-        u64::from(SLOTS)
-    } else {
-        1
-    };
     Ok((
-        templates.keys(arguments.keys.unwrap_or(tags).max(1)),
+        templates.keys(keys),
         phases,
         titles,
     ))
+}
+
+/// The settings of a phase that sends `count` writes before a test. One client writes the keys in order, so none is left out.
+fn filling(count: u64, arguments: &Arguments) -> Map {
+    // About 1 MiB is in flight, so that large values do not fill the server's buffers.
+    let pipeline = ((1 << 20) / arguments.payload().max(1)).clamp(1, 64);
+    Map::of("keys", "sequential").with("count", count).with("pipeline", pipeline)
 }
 
 /// With `--sequential`, each kind of placeholder has a counter of its own, so all of them begin a request with the same number.

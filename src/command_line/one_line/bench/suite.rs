@@ -53,11 +53,34 @@ const TESTS: [(&str, &str, &str); 24] = [
 /// The tests that only valkey-benchmark has. They run only if `-t` names them.
 const ON_REQUEST: [&str; 3] = ["mget", "function_load", "fcall"];
 
+/// The tests that find nothing in an empty server, each with the test that writes their data, and how often that is sent for them.
+const WRITERS: [(&str, &str, Preparation); 6] = [
+    ("get", "set", Preparation::EachKey),
+    ("mget", "set", Preparation::EachKey),
+    ("lpop", "lpush", Preparation::EachRequest),
+    ("rpop", "rpush", Preparation::EachRequest),
+    ("spop", "sadd", Preparation::EachRequest),
+    ("zpopmin", "zadd", Preparation::EachRequest),
+];
+
+/// How often a command is sent that prepares a test.
+#[derive(Clone, Copy)]
+pub(super) enum Preparation {
+    Once,
+    EachKey,
+    EachRequest,
+}
+
+pub(super) enum Role {
+    /// With the name of the test in the outputs of the other tools.
+    Measured(String),
+    Prepares(Preparation),
+}
+
 /// A test, which becomes a phase.
 pub(super) struct Test {
     pub(super) name: String,
-    /// The name of the test in the outputs of the other tools; none for a command that is sent once, to prepare a test.
-    pub(super) title: Option<String>,
+    pub(super) role: Role,
     /// The commands that are sent together.
     pub(super) commands: Vec<Command>,
 }
@@ -117,17 +140,35 @@ pub(super) fn selected(arguments: &Arguments) -> Result<Vec<Test>, BadInput> {
         if name == "fcall" {
             tests.push(Test {
                 name: "load_function".to_owned(),
-                title: None,
+                role: Role::Prepares(Preparation::Once),
                 commands: vec![function_load(1, "keys[0]")],
             });
         }
+        tests.extend(writes_for(name, &tests, arguments));
         tests.push(Test {
             name: name.to_owned(),
-            title: Some(title.to_owned()),
+            role: Role::Measured(title.to_owned()),
             commands: vec![command(name, line, arguments)],
         });
     }
     Ok(tests)
+}
+
+/// The writes that the test `reader` needs, unless they are among the `earlier` tests. Without a prefix, it reads the keys that the
+/// server has, which must not be overwritten.
+fn writes_for(reader: &str, earlier: &[Test], arguments: &Arguments) -> Option<Test> {
+    let (_, writer, preparation) = WRITERS.iter().find(|(name, ..)| *name == reader)?;
+    let name = format!("{writer}_first");
+    let is_written = earlier.iter().any(|test| test.name == *writer || test.name == name);
+    if is_written || arguments.own.no_prefix {
+        return None;
+    }
+    let (.., line) = TESTS.iter().find(|(names, ..)| names == writer)?;
+    Some(Test {
+        name,
+        role: Role::Prepares(*preparation),
+        commands: vec![command(writer, line, arguments)],
+    })
 }
 
 fn command(name: &str, line: &str, arguments: &Arguments) -> Command {
@@ -193,7 +234,7 @@ pub(super) fn given(arguments: &Arguments) -> Result<Test, BadInput> {
             [only] => only.label(),
             _ => "sequence".to_owned(),
         },
-        title: Some(
+        role: Role::Measured(
             cachebench_support::mask::arguments(
                 &arguments.command.iter().map(text).collect::<Vec<_>>(),
             )
