@@ -256,8 +256,8 @@ phases:
       limit: 2k                 # maximum number of requests. Also possible: for: 30s. Default: the complete trace
       clients: 1                # (default)
       pipeline: 64              # default: 1
-      ttl: none                 # (default) the TTL of written keys, if the trace has none
-      on_miss: nothing          # (default) or set, or learn: what the recorded application sends
+      ttl: none                 # replaces the recorded TTLs, also by pattern: { "page:*": 30s }. Default: as recorded
+      on_miss: nothing          # or set, or learn: what the recorded application sends. Default: learn if the trace shows it, else set
 
   # fan_out publishes messages and measures the latency of each delivery to a subscriber.
   - fan_out:

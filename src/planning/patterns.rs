@@ -352,6 +352,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_name_of_a_key_space_stands_for_its_pattern_unless_a_key_has_that_name() {
+        let patterns = ["user:*:cart", "views", "views:*"];
+        let known = patterns.map(|pattern| (crate::workload_writer::names::words(pattern), pattern.to_owned()));
+        let mut rules = PatternRules::default();
+        rules.keep(&["user-cart".to_owned(), "views".to_owned()]).unwrap();
+        rules.resolve_names(&known);
+        assert_eq!(patterns.map(|pattern| rules.of(pattern).is_kept), [true, true, false]);
+    }
+
+    #[test]
     fn options_reach_small_patterns_and_parts_of_patterns() {
         let words = "aa bb cc dd ee ff gg hh ii jj kk lock"
             .split(' ')

@@ -864,6 +864,17 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
         assert!(!known.contains("queries") && known.contains("recovery"));
     }
 
+    #[test]
+    fn a_key_space_is_named_by_its_name_or_its_pattern_with_or_without_the_phase() {
+        let sides = |metric: &str| {
+            let yaml = format!("keys: {{ pages: {{ count: 9 }}, carts: {{ count: 9, name: 'u.{{i}}:cart' }} }}\nphases: [ read ]\nexpect: [ '{metric} > 50%' ]");
+            crate::parse(&yaml).unwrap().expect.remove(0).condition.sides
+        };
+        for metric in ["read.u.*:cart.hit_ratio", "u.*:cart.hit_ratio", "carts.hit_ratio"] {
+            assert_eq!(sides(metric), sides("read.carts.hit_ratio"), "{metric}");
+        }
+    }
+
     proptest! {
         #[test]
         fn nothing_panics(text in "(mix|survival|server|ü|1)?[.<>=! a-z0-9%/ü]{0,30}") {

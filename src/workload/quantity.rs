@@ -1049,6 +1049,8 @@ mod tests {
         assert_eq!(read("k{i:031}"), template("k", 31, ""));
         assert_eq!(read("k{i:05d}"), template("k", 5, ""));
         assert_eq!(read("{{i}}"), template("{", 0, "}"));
+        let name = Template::from_text("{{acme}}:{i}").unwrap().as_key_name();
+        assert_eq!(name.pattern(), "{acme}:*");
         assert_eq!(read("{id}{i}"), template("{id}", 0, ""));
         for text in ["key", "{i}{i}", "{i:8}", "{i:0256}", "{i"] {
             assert_eq!(read::<Template>(text), None, "{text}");

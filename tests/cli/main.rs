@@ -43,6 +43,7 @@ mod metrics;
 mod mishaps;
 mod modes;
 mod network;
+mod new_ttls;
 mod one_answer;
 mod one_comparison;
 mod one_line;

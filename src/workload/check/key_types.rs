@@ -299,3 +299,25 @@ impl Typed<'_> {
         first
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The range of the number in `{field}` after the phase `first`.
+    fn fields(first: &str) -> ArgumentPart {
+        let yaml = format!("keys: {{ count: 9, type: hash }}\nphases: [ {first}, mix: {{ operations: 'HMGET {{key}} {{field}}' }} ]");
+        let plan = crate::parse(&yaml).unwrap();
+        let Argument::One(parts) = &plan.loads().last().unwrap().operations[0].words[2] else {
+            panic!("a field is one argument");
+        };
+        parts[1].clone()
+    }
+
+    #[test]
+    fn a_template_reads_the_fields_that_the_workload_has_written() {
+        assert_eq!(fields("save"), ArgumentPart::Number(0..1));
+        let own_writes = "mix: { name: fill, operations: 'HSET {key} {fields:10}' }";
+        assert_eq!(fields(own_writes), ArgumentPart::Number(0..10));
+    }
+}
