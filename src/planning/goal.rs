@@ -71,7 +71,9 @@ impl FromStr for Sought {
             Some(name) if !name.is_empty() => Ok(Self::Ttl(Some(name.to_owned()))),
             _ if text == "ttl" => Ok(Self::Ttl(None)),
             _ if ["size", "capacity"].contains(&text) => Ok(Self::Size),
-            _ => Err("write `size`, `ttl`, or `ttl:NAME` with a pattern or the name of a key space"),
+            _ => {
+                Err("write `size`, `ttl`, or `ttl:NAME` with a pattern or the name of a key space")
+            }
         }
     }
 }
@@ -100,7 +102,9 @@ pub fn ttl_setting(plan: &Plan, space: Option<&str>) -> Result<(String, Edit), B
         .map(|space| space.name.as_str())
         .collect();
     match (space, &names[..]) {
-        (Some(name), _) if name.contains(['*', '?']) || names.len() > 1 && names.contains(&name) => {
+        (Some(name), _)
+            if name.contains(['*', '?']) || names.len() > 1 && names.contains(&name) =>
+        {
             let path = format!("keys.{name}.ttl");
             Ok((path.clone(), Edit::at(FIND, &path, "")))
         }

@@ -20,8 +20,8 @@ use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_sizing::predict::watch_alone;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
-use cachebench_traces::{Traces, key_pattern};
 use cachebench_traces::reactions::SampledSizes;
+use cachebench_traces::{Traces, key_pattern};
 use cachebench_workload::{POLICY, directive, eviction};
 
 const UNKNOWN_SIZES: &str = "The workload reads collections that it never writes, so each counts as a single value. Add a `save` phase, or a \
@@ -115,7 +115,10 @@ impl Loaded {
         let policy_warning = loaded.default_policy_warning(&limits);
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
         loaded.rules.check(&patterns)?;
-        let warnings = hit_ratio_warning.into_iter().chain(policy_warning).collect();
+        let warnings = hit_ratio_warning
+            .into_iter()
+            .chain(policy_warning)
+            .collect();
         Ok((loaded, warnings))
     }
 
@@ -159,7 +162,9 @@ impl Loaded {
     /// Takes the classes from the workload, and returns the names of its patterns.
     fn describe(&mut self, plan: &Plan) -> Result<Vec<String>, BadInput> {
         let spaces = plan.keys.spaces.iter();
-        let known: Vec<_> = spaces.map(|space| (space.name.clone(), space.spelt.pattern())).collect();
+        let known: Vec<_> = spaces
+            .map(|space| (space.name.clone(), space.spelt.pattern()))
+            .collect();
         self.rules.resolve_names(&known);
         let converted = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
         .ok_or_else(|| BadInput("the workload has 0 reads and stores no keys; add a phase such as `read: { on_miss: set }`".to_owned()))?;
@@ -226,7 +231,9 @@ impl Loaded {
         }
         if self.rules.has_names() {
             let shares = sampled.capture.iter().flat_map(Capture::shares);
-            let patterns = shares.map(|(pattern, _)| pattern).chain(key_pattern::patterns(&names));
+            let patterns = shares
+                .map(|(pattern, _)| pattern)
+                .chain(key_pattern::patterns(&names));
             let known: Vec<_> = patterns.map(|pattern| (words(&pattern), pattern)).collect();
             self.rules.resolve_names(&known);
         }

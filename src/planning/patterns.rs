@@ -55,9 +55,11 @@ impl PatternRules {
     }
 
     pub fn constant(&mut self, given: &[String]) -> Result<(), BadInput> {
-        self.add_with_values(("--constant", "share", "page:*=20%"), &with_patterns(given), |text| {
-            share(text).map(Statement::Constant)
-        })
+        self.add_with_values(
+            ("--constant", "share", "page:*=20%"),
+            &with_patterns(given),
+            |text| share(text).map(Statement::Constant),
+        )
     }
 
     /// A TTL without a pattern is for the keys that no pattern names.
@@ -69,7 +71,11 @@ impl PatternRules {
             time => time_to_live(time).map(|time| Statement::Ttl(time.as_secs_f64())),
         })?;
         let mut patterns = BTreeSet::new();
-        match self.0.iter().find(|(option, pattern, _)| *option == TTL && !patterns.insert(pattern)) {
+        match self
+            .0
+            .iter()
+            .find(|(option, pattern, _)| *option == TTL && !patterns.insert(pattern))
+        {
             Some((_, pattern, _)) => Err(BadInput(format!(
                 "{TTL} takes one value for `{pattern}` here; run the command once for each"
             ))),
@@ -84,17 +90,22 @@ impl PatternRules {
                 Ttl::After(time) => time.as_secs_f64(),
                 _ => f64::INFINITY,
             };
-            self.0.push(("ttl:", pattern.clone(), Statement::Ttl(ttl_s)));
+            self.0
+                .push(("ttl:", pattern.clone(), Statement::Ttl(ttl_s)));
         }
     }
 
     pub(crate) fn has_ttls(&self) -> bool {
-        self.0.iter().any(|(.., statement)| matches!(statement, Statement::Ttl(_)))
+        self.0
+            .iter()
+            .any(|(.., statement)| matches!(statement, Statement::Ttl(_)))
     }
 
     /// Whether an option names keys without a wildcard, and so may mean the name of a key space.
     pub(crate) fn has_names(&self) -> bool {
-        self.0.iter().any(|(_, given, _)| !given.contains(['*', '?']))
+        self.0
+            .iter()
+            .any(|(_, given, _)| !given.contains(['*', '?']))
     }
 
     /// Lets the options name a pattern by the name of its key space. `known` has each name with its pattern.
@@ -209,7 +220,9 @@ impl PatternRules {
         let Some((option, given, _)) = self.0.iter().find(|(_, given, _)| !is_used(given)) else {
             return Ok(());
         };
-        let advice = if *option == "--database" && given.starts_with(|first: char| first.is_ascii_digit()) {
+        let advice = if *option == "--database"
+            && given.starts_with(|first: char| first.is_ascii_digit())
+        {
             format!(". For the rate that the database can handle, write `--database-limit {given}`")
         } else {
             "; write one of these".to_owned()
@@ -354,11 +367,21 @@ mod tests {
     #[test]
     fn the_name_of_a_key_space_stands_for_its_pattern_unless_a_key_has_that_name() {
         let patterns = ["user:*:cart", "views", "views:*"];
-        let known = patterns.map(|pattern| (crate::workload_writer::names::words(pattern), pattern.to_owned()));
+        let known = patterns.map(|pattern| {
+            (
+                crate::workload_writer::names::words(pattern),
+                pattern.to_owned(),
+            )
+        });
         let mut rules = PatternRules::default();
-        rules.keep(&["user-cart".to_owned(), "views".to_owned()]).unwrap();
+        rules
+            .keep(&["user-cart".to_owned(), "views".to_owned()])
+            .unwrap();
         rules.resolve_names(&known);
-        assert_eq!(patterns.map(|pattern| rules.of(pattern).is_kept), [true, true, false]);
+        assert_eq!(
+            patterns.map(|pattern| rules.of(pattern).is_kept),
+            [true, true, false]
+        );
     }
 
     #[test]

@@ -318,7 +318,11 @@ impl<'a> Prediction<'a> {
         } else {
             &curve.policy
         };
-        let ttls = if self.outlook.has_new_ttls { " and the new TTL" } else { "" };
+        let ttls = if self.outlook.has_new_ttls {
+            " and the new TTL"
+        } else {
+            ""
+        };
         let policy = format!("{policy}{ttls}");
         let second = (caches.len() > 1).then(|| format!(", and {large} would {}", most.outcome()));
         // Without a measured hit ratio, no other sentence tells about today's size.

@@ -240,7 +240,10 @@ impl ReplayClock {
     /// The TTL that a row with this time gives its key if it sets one, or 0 for none.
     #[inline(always)]
     pub(super) fn ttl_of(&self, at_ns: u64, row: &mut Access<'_>) -> u64 {
-        let ttl_ms = self.new_ttls.apply_to_row(row).or(trace::ttl_ms(at_ns, *row));
+        let ttl_ms = self
+            .new_ttls
+            .apply_to_row(row)
+            .or(trace::ttl_ms(at_ns, *row));
         self.shortened(ttl_ms.unwrap_or(self.ttl_ms))
     }
 }

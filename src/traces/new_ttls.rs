@@ -144,7 +144,11 @@ impl NewTtls {
 
     /// Calls `play` with a sink that passes commands on to `sink`, with their new TTLs.
     #[inline]
-    pub(crate) fn around<T>(&self, sink: &mut dyn Sink, play: impl FnOnce(&mut dyn Sink) -> T) -> T {
+    pub(crate) fn around<T>(
+        &self,
+        sink: &mut dyn Sink,
+        play: impl FnOnce(&mut dyn Sink) -> T,
+    ) -> T {
         if self.is_empty() {
             return play(sink);
         }

@@ -552,7 +552,12 @@ fn trace(recorded: &RecordedTrace) -> String {
     for new in &recorded.ttls {
         let _ = match new.ttl {
             Ttl::After(_) if new.pattern == "*" => Ok(()),
-            Ttl::After(time) => write!(text, ", `{}` with a TTL of {}", new.pattern, words::time(time)),
+            Ttl::After(time) => write!(
+                text,
+                ", `{}` with a TTL of {}",
+                new.pattern,
+                words::time(time)
+            ),
             _ => write!(text, ", `{}` without a TTL", new.pattern),
         };
     }

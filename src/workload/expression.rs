@@ -298,7 +298,10 @@ fn number(unit: Unit, part: TextPart<'_>) -> Result<f64, TextProblem> {
 /// Parses a metric such as `mix.latency.p99`, and returns it with its unit.
 fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), TextProblem> {
     if let Some(text) = with_name_of_space(part.text, names.plan) {
-        let named = TextPart { start: 0, text: &text };
+        let named = TextPart {
+            start: 0,
+            text: &text,
+        };
         return metric(named, names).map_err(|problem| part.problem(problem.message));
     }
     if let Some(measure) = fates::metric(part, names.plan) {
@@ -312,7 +315,12 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), Te
     }
     let (subject, rest) = part.split().unwrap_or((part, part));
     let phase = |phase: &Phase| phase.name == subject.text;
-    let is_space = names.plan.keys.spaces.iter().any(|space| space.name == subject.text);
+    let is_space = names
+        .plan
+        .keys
+        .spaces
+        .iter()
+        .any(|space| space.name == subject.text);
     let metric = match subject.text {
         _ if subject.text == part.text => {
             return Err(part.problem(format!(
@@ -327,7 +335,12 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), Te
                 Some(metric) => metric?,
                 None => metric_of_phase(index, rest, names)?,
             },
-            None if is_space && let Some(index) = names.default_phase && let Some(metric) = metric_of_part(index, part, names) => metric?,
+            None if is_space
+                && let Some(index) = names.default_phase
+                && let Some(metric) = metric_of_part(index, part, names) =>
+            {
+                metric?
+            }
             None => return Err(unknown_subject(subject, names)),
         },
     };
@@ -342,7 +355,11 @@ fn with_name_of_space(text: &str, plan: &Plan) -> Option<String> {
         let pattern = space.spelt.pattern();
         let prefix = plan.keys.name.before.strip_suffix("key-")?;
         let (before, after) = dotted.split_once(&format!(".{}.", pattern.strip_prefix(prefix)?))?;
-        Some(format!("{before}.{}.{after}", space.name).trim_matches('.').to_owned())
+        Some(
+            format!("{before}.{}.{after}", space.name)
+                .trim_matches('.')
+                .to_owned(),
+        )
     })
 }
 
@@ -867,10 +884,16 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
     #[test]
     fn a_key_space_is_named_by_its_name_or_its_pattern_with_or_without_the_phase() {
         let sides = |metric: &str| {
-            let yaml = format!("keys: {{ pages: {{ count: 9 }}, carts: {{ count: 9, name: 'u.{{i}}:cart' }} }}\nphases: [ read ]\nexpect: [ '{metric} > 50%' ]");
-            crate::parse(&yaml).unwrap().expect.remove(0).condition.sides
+            let yaml = format!(
+                "keys: {{ pages: {{ count: 9 }}, carts: {{ count: 9, name: 'u.{{i}}:cart' }} }}\nphases: [ read ]\nexpect: [ '{metric} > 50%' ]"
+            );
+            crate::parse(&yaml).unwrap().expect.remove(0).sides
         };
-        for metric in ["read.u.*:cart.hit_ratio", "u.*:cart.hit_ratio", "carts.hit_ratio"] {
+        for metric in [
+            "read.u.*:cart.hit_ratio",
+            "u.*:cart.hit_ratio",
+            "carts.hit_ratio",
+        ] {
             assert_eq!(sides(metric), sides("read.carts.hit_ratio"), "{metric}");
         }
     }

@@ -168,7 +168,9 @@ impl FromYaml for ReplayTtls {
             return Some(Self(vec![read("*", node)?]));
         }
         let entries = node.entries().iter();
-        let mut ttls: Vec<_> = entries.filter_map(|(pattern, ttl)| read(pattern.text()?, ttl)).collect();
+        let mut ttls: Vec<_> = entries
+            .filter_map(|(pattern, ttl)| read(pattern.text()?, ttl))
+            .collect();
         ttls.sort_by_key(|new| new.pattern == "*");
         Some(Self(ttls))
     }

@@ -44,7 +44,9 @@ pub(crate) fn is_map(ttl: &Node) -> bool {
 
 /// The pattern in a path such as `keys.page:*.ttl`.
 pub(crate) fn in_path(path: &str) -> Option<&str> {
-    let name = path.strip_prefix(Dimension::OF_KEYS)?.strip_suffix(".ttl")?;
+    let name = path
+        .strip_prefix(Dimension::OF_KEYS)?
+        .strip_suffix(".ttl")?;
     name.contains(['*', '?']).then_some(name)
 }
 
@@ -166,7 +168,10 @@ mod tests {
         for (option, setting) in [
             ("none", "ttl: none"),
             ("10s", "ttl: { '*': 10s }"),
-            ("1m a:*=none b*=2s", "ttl: { 'a:*': none, 'b*': 2s, '*': 1m }"),
+            (
+                "1m a:*=none b*=2s",
+                "ttl: { 'a:*': none, 'b*': 2s, '*': 1m }",
+            ),
         ] {
             let phases = with_option(&replay("clients: 1"), option).unwrap().phases;
             assert_eq!(phases, crate::parse(&replay(setting)).unwrap().phases);

@@ -41,7 +41,9 @@ fn place(workload: &str) -> Place {
 fn misses(place: &Place, line: &str) -> Vec<u64> {
     place.must_end(0, &format!("{line} --capacity 64mb --out out"));
     let variants = place.recording().variants.into_iter();
-    variants.map(|variant| variant.repetitions[0].phases[0].misses).collect()
+    variants
+        .map(|variant| variant.repetitions[0].phases[0].misses)
+        .collect()
 }
 
 /// With a TTL of 9 s, a key misses every 10 s, and with 19 s every 20 s.
@@ -73,7 +75,9 @@ fn a_replay_phase_refills_as_its_trace_alone_does() {
         "file: app.csv, format: csv, columns: { key: key, time: time, operation: op, size: size, ttl: ttl }",
     ] {
         let place = place("");
-        let workload = format!("phases: [ replay: {{ {replay}, speed: as_fast_as_possible, ttl: {{ 'page:*': 9s }} }} ]");
+        let workload = format!(
+            "phases: [ replay: {{ {replay}, speed: as_fast_as_possible, ttl: {{ 'page:*': 9s }} }} ]"
+        );
         fs::write(place.folder().join("w.yaml"), workload).unwrap();
         for line in ["simulate w.yaml", "run w.yaml"] {
             assert_eq!(misses(&place, line), [SECONDS / 10 + 2], "{line} {replay}");
@@ -86,17 +90,26 @@ fn a_replay_phase_refills_as_its_trace_alone_does() {
 /// The pages may miss 10 times, so they must live for 18 s and a little more.
 #[test]
 fn the_search_finds_the_ttl_of_a_pattern() {
-    let line = "simulate app.log --find ttl:page:* --objective misses<=12 --out out --output-format json";
+    let line =
+        "simulate app.log --find ttl:page:* --objective misses<=12 --out out --output-format json";
     let found: Value = serde_json::from_str(&place("").must_end(0, line).stdout).unwrap();
     let answer = found["answer"].as_str().unwrap();
-    assert!(answer.contains("page:*") && answer.contains(" of 18s"), "{answer}");
+    assert!(
+        answer.contains("page:*") && answer.contains(" of 18s"),
+        "{answer}"
+    );
 }
 
 #[test]
 fn a_plan_from_figures_refuses_what_only_keys_can_answer() {
     let place = Place::with("");
     let figures = "plan --rate 500/s --hit-ratio 95% --maxmemory 568mb --traffic 1x --out out";
-    for (option, value) in [("--ttl", "*=28d"), ("--keep", "cart:*"), ("--policy", "allkeys-lfu"), ("--lasts", "6h")] {
+    for (option, value) in [
+        ("--ttl", "*=28d"),
+        ("--keep", "cart:*"),
+        ("--policy", "allkeys-lfu"),
+        ("--lasts", "6h"),
+    ] {
         let ending = place.must_end(2, &format!("{figures} {option} {value}"));
         ending.must_be(2, &[option, "add a capture"]);
     }

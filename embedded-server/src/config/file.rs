@@ -66,8 +66,11 @@ pub fn written(
     let mut config = Config::default();
     let mut gathered = ParseState::default();
     config.apply_lines(text, open, &mut gathered)?;
-    let is_written = |name| directives::find(name).is_some_and(|(index, _)| gathered.seen.contains(&index));
-    let all = config.all().map(|(directive, value)| (directive.name, value));
+    let is_written =
+        |name| directives::find(name).is_some_and(|(index, _)| gathered.seen.contains(&index));
+    let all = config
+        .all()
+        .map(|(directive, value)| (directive.name, value));
     Ok(all.filter(|(name, _)| is_written(name)).collect())
 }
 

@@ -10,9 +10,9 @@ pub mod value;
 
 pub use crate::system::text_file::read as read_file;
 pub use directives::Directive;
-pub use file::{ConfigTextError, Scope, rewritten};
 #[doc(hidden)]
 pub use file::written;
+pub use file::{ConfigTextError, Scope, rewritten};
 pub use reported_version::ReportedVersion;
 pub use value::{Value, ValueError};
 

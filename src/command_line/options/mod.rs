@@ -59,7 +59,9 @@ impl Options {
         let has_one_ttl = ttl_patterns::combined(self.values(Setting::Ttl)).len() == 1;
         let settings = self.0.iter().map(|(row, _)| row.setting);
         settings
-            .filter(|setting| *setting != Setting::Path && !(*setting == Setting::Ttl && has_one_ttl))
+            .filter(|setting| {
+                *setting != Setting::Path && !(*setting == Setting::Ttl && has_one_ttl)
+            })
             .try_for_each(|setting| self.only(setting).map(drop))
     }
 

@@ -363,8 +363,14 @@ fn known(arguments: &Arguments) -> anyhow::Result<Known> {
 }
 
 /// Completes the `request` from the sources.
-fn complete(arguments: &Arguments, loaded: &Loaded, request: &mut PlanRequest) -> Result<(), BadInput> {
-    if !loaded.is_described() && (arguments.database_rate.is_some() || arguments.used_memory.is_some()) {
+fn complete(
+    arguments: &Arguments,
+    loaded: &Loaded,
+    request: &mut PlanRequest,
+) -> Result<(), BadInput> {
+    if !loaded.is_described()
+        && (arguments.database_rate.is_some() || arguments.used_memory.is_some())
+    {
         let why = "--database-rate and --used-memory are for a plan from figures or a workload; leave them out, because a sample or a \
                    log shows the misses and the memory";
         return Err(BadInput(why.to_owned()));

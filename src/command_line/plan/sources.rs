@@ -141,12 +141,26 @@ impl SourceArgs {
     pub(crate) fn print_workload(&self) -> anyhow::Result<Exit> {
         let why = "--print-workload needs a workload or --keys; `cachebench fit` writes a workload for other sources";
         let mut edits = self.edits();
-        let (mut resolved, mut assumptions) = self.workload(&edits)?.ok_or_else(|| BadInput(why.to_owned()))?;
-        let maxmemory = self.today.maxmemory.filter(|bytes| *bytes > 0).map(|bytes| format!("{bytes}b"));
+        let (mut resolved, mut assumptions) = self
+            .workload(&edits)?
+            .ok_or_else(|| BadInput(why.to_owned()))?;
+        let maxmemory = self
+            .today
+            .maxmemory
+            .filter(|bytes| *bytes > 0)
+            .map(|bytes| format!("{bytes}b"));
         let todays = [
             (Setting::Rate, self.options.only(Setting::Rate)?, "--rate"),
-            (Setting::MemoryLike, self.options.only(Setting::MemoryLike)?, "--memory-like"),
-            (Setting::Policy, self.today.maxmemory_policy.as_deref(), "--maxmemory-policy"),
+            (
+                Setting::MemoryLike,
+                self.options.only(Setting::MemoryLike)?,
+                "--memory-like",
+            ),
+            (
+                Setting::Policy,
+                self.today.maxmemory_policy.as_deref(),
+                "--maxmemory-policy",
+            ),
             (Setting::Capacity, maxmemory.as_deref(), "--maxmemory"),
         ];
         let mut words = self.options.words(&[Setting::Policy]);

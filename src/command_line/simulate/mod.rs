@@ -210,7 +210,13 @@ fn answer(
     let Some(Sought::Ttl(space)) = &arguments.goal.find else {
         return of_plan(arguments, plan, counts_living_keys);
     };
-    if space.is_none() && arguments.options.values(Setting::Ttl).iter().any(|ttl| ttl.contains('=')) {
+    if space.is_none()
+        && arguments
+            .options
+            .values(Setting::Ttl)
+            .iter()
+            .any(|ttl| ttl.contains('='))
+    {
         let why = "`--find ttl` would replace the TTLs of --ttl; name the keys whose TTL is sought, as in `--find 'ttl:page:*'`";
         return Err(BadInput(why.to_owned()).into());
     }

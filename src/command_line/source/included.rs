@@ -32,7 +32,10 @@ pub(super) fn read_into(
         return Ok(());
     }
     let is_spawned = plan.target.is_spawned() && !is_simulated;
-    let lists = plan.variants.iter_mut().map(|variant| &mut variant.directives);
+    let lists = plan
+        .variants
+        .iter_mut()
+        .map(|variant| &mut variant.directives);
     for directives in lists.chain([&mut plan.directives]) {
         let Some(place) = directives.iter().position(|own| own.name == INCLUDE) else {
             continue;
@@ -41,10 +44,16 @@ pub(super) fn read_into(
             Ok(found) => found,
             // The program may know more values than cachebench does, or see other files, as in a container.
             Err(why) if is_spawned => {
-                plan.warnings.push(format!("cachebench does not know the server's memory limit and policy, because {why}"));
+                plan.warnings.push(format!(
+                    "cachebench does not know the server's memory limit and policy, because {why}"
+                ));
                 continue;
             }
-            Err(why) => return Err(BadInput(format!("{why}; correct the file, or the path in `include`"))),
+            Err(why) => {
+                return Err(BadInput(format!(
+                    "{why}; correct the file, or the path in `include`"
+                )));
+            }
         };
         found.retain(|directive| match directive.name.as_str() {
             MAXMEMORY => plan.capacity == Capacity::AsConfigured,
@@ -52,7 +61,9 @@ pub(super) fn read_into(
             _ => !is_spawned,
         });
         if !is_simulated {
-            found.retain(|directive| is_spawned || has_effect(&plan.target, directive, &mut plan.warnings));
+            found.retain(|directive| {
+                is_spawned || has_effect(&plan.target, directive, &mut plan.warnings)
+            });
         }
         let mut later = directives.split_off(place + 1);
         if !is_spawned {
@@ -107,7 +118,9 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, text).unwrap();
         let path = file.path().to_str().unwrap();
-        let yaml = format!("keys: 9\nphases: [ save ]\ntarget: {{ spawn: {{ program: redis-server, {settings} }} }}");
+        let yaml = format!(
+            "keys: 9\nphases: [ save ]\ntarget: {{ spawn: {{ program: redis-server, {settings} }} }}"
+        );
         let mut plan = cachebench_workload::parse(&yaml.replace("FILE", path)).unwrap();
         read_into(&mut plan, is_simulated, false).map_err(|error| error.0)?;
         let line = |own: &Directive| format!("{} {}", own.name, own.value.replace(path, "FILE"));
@@ -133,6 +146,9 @@ mod tests {
     #[test]
     fn an_invalid_line_is_named_but_not_quoted() {
         let error = directives("include: FILE", "hz 10\nmaxmemory swordfish", true).unwrap_err();
-        assert!(error.contains("line 2") && !error.contains("swordfish"), "{error}");
+        assert!(
+            error.contains("line 2") && !error.contains("swordfish"),
+            "{error}"
+        );
     }
 }

@@ -197,7 +197,9 @@ impl Source {
             Kind::Trace(trace) => trace.replayed_by(plan),
             Kind::Written(..) => {}
         }
-        plan.try_change_all(|own| included::read_into(own, changes.is_simulated, has_default_policy))?;
+        plan.try_change_all(|own| {
+            included::read_into(own, changes.is_simulated, has_default_policy)
+        })?;
         trace_args::decide_on_miss(plan);
         let work = if changes.is_simulated {
             Work::Simulation

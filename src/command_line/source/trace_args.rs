@@ -171,7 +171,9 @@ impl TraceArgs {
         deferred: &[Setting],
         ttls: Option<Edit>,
     ) -> anyhow::Result<Resolved> {
-        let source = self.reading.source(trace, &self.more, Replaying::Simulator)?;
+        let source = self
+            .reading
+            .source(trace, &self.more, Replaying::Simulator)?;
         let mut changes = source.changes(options, true).replacing(ttls);
         changes.defer(deferred);
         for edit in &changes.edits {

@@ -479,8 +479,13 @@ impl WorkerQueue {
 impl Round {
     /// Adds an operation on a single key to the chunk of the worker that is responsible for the key.
     fn access(&mut self, at_ns: u64, mut access: Access<'_>) {
-        let recorded_ms = access.ttl_s.map_or(self.ttl_ms, |ttl_s| u64::from(ttl_s) * 1000);
-        let ttl_ms = self.new_ttls.apply_to_row(&mut access).unwrap_or(recorded_ms);
+        let recorded_ms = access
+            .ttl_s
+            .map_or(self.ttl_ms, |ttl_s| u64::from(ttl_s) * 1000);
+        let ttl_ms = self
+            .new_ttls
+            .apply_to_row(&mut access)
+            .unwrap_or(recorded_ms);
         self.has_ttls |= ttl_ms > 0;
         let queue = queue_of(&access.key, self.queues.len());
         let recorded = self.recorded(at_ns, access, ttl_ms);

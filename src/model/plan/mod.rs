@@ -69,7 +69,8 @@ pub use key_traffic::{
     KeyClass, KeyFill, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
 };
 pub use keys::{
-    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values, covers,
+    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template,
+    Values, covers,
 };
 pub use labels::Labels;
 pub use load::{Action, Load, NumberedFormat, Phase, RecordedTrace, TraceColumns, TraceFormat};

@@ -224,7 +224,11 @@ impl Predictor {
         let traffic = watched
             .filter(|_| !self.fitted.today.is_rate_given)
             .map_or(1.0, |_| self.observed_traffic());
-        let has_new_ttls = self.fitted.patterns.iter().any(|pattern| pattern.options.new_ttl_s.is_some());
+        let has_new_ttls = self
+            .fitted
+            .patterns
+            .iter()
+            .any(|pattern| pattern.options.new_ttl_s.is_some());
         let curve = |(done, policy): (usize, &String)| {
             on_progress(done as f64 / policies.len() as f64);
             let today = self.with_new_ttls(self.scenario_of_today(traffic));
@@ -232,7 +236,8 @@ impl Predictor {
             let forecast = self.forecast(&scenario);
             let mut curve = self.curve(&forecast).shown();
             if doubt.is_some() {
-                let is_measured = !has_new_ttls && self.fitted.policy.as_ref() == Some(&scenario.policy);
+                let is_measured =
+                    !has_new_ttls && self.fitted.policy.as_ref() == Some(&scenario.policy);
                 let anchor = self.anchor.filter(|_| is_measured);
                 widen(&mut curve, anchor.map(|one| one.bytes), self.thrashes());
             }
@@ -256,7 +261,8 @@ impl Predictor {
                     .map(|watched| 1.0 - watched.observed.miss_ratio)
                     .or(self.fitted.today.hit_ratio),
                 has_new_ttls,
-                has_measured_traffic: !has_new_ttls && traffic == self.observed_traffic()
+                has_measured_traffic: !has_new_ttls
+                    && traffic == self.observed_traffic()
                     && self.fitted.patterns.iter().all(|pattern| {
                         (pattern.shape.memory_bytes - pattern.bytes_today).abs() < 1.0
                     }),
@@ -268,7 +274,11 @@ impl Predictor {
                 caveat: None,
                 unranked: None,
                 turnover: self.turnover,
-                watch: if has_new_ttls { None } else { self.observation(policies, maxmemory) },
+                watch: if has_new_ttls {
+                    None
+                } else {
+                    self.observation(policies, maxmemory)
+                },
                 unevictable_share: self.unevictable_share(policies),
                 notes: self.notes.sources.clone(),
                 has_model: true,

@@ -45,7 +45,10 @@ impl Predictor {
     /// Returns today's traffic at its busiest time.
     pub fn model(&self) -> Model {
         let bytes = self.fitted.check.memory_bytes.unwrap_or(f64::INFINITY);
-        self.model_of(&self.forecast(&self.with_new_ttls(self.scenario(1.0))), bytes)
+        self.model_of(
+            &self.forecast(&self.with_new_ttls(self.scenario(1.0))),
+            bytes,
+        )
     }
 
     /// The member whose misses with `bytes` of memory are nearest to the median.

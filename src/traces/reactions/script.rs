@@ -112,13 +112,19 @@ impl Script {
         for (kind, stale_ms) in reactions.log.kinds.iter().zip(&reactions.inferred.stale_ms) {
             can_be_stale[kind.pattern] |= stale_ms.is_some();
         }
-        let new_ttls = load.recorded.as_deref().map(NewTtls::new).unwrap_or_default();
+        let new_ttls = load
+            .recorded
+            .as_deref()
+            .map(NewTtls::new)
+            .unwrap_or_default();
         let settings = Settings {
             mode: Mode::of(load),
             limit: load.until.count().unwrap_or(u64::MAX),
             values,
             ttl_ms: match load.ttl {
-                Ttl::After(time) if new_ttls.is_empty() => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
+                Ttl::After(time) if new_ttls.is_empty() => {
+                    u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1)
+                }
                 _ => 0,
             },
             new_ttls,
@@ -152,11 +158,11 @@ impl Script {
         };
         let uses = log.of_command(number);
         self.settings.new_ttls.around(send, |send| {
-        if uses.len() == 1 {
-            playing.accept_interned((number, uses.start), &mut self.rebuilt, send);
-        } else if let Some(command) = self.rebuilt.command(log, number) {
-            playing.accept(&command, send);
-        }
+            if uses.len() == 1 {
+                playing.accept_interned((number, uses.start), &mut self.rebuilt, send);
+            } else if let Some(command) = self.rebuilt.command(log, number) {
+                playing.accept(&command, send);
+            }
         });
         number < log.commands
     }
@@ -174,7 +180,9 @@ impl Script {
             settings: &self.settings,
             position: &mut self.position,
         };
-        self.settings.new_ttls.around(send, |send| step(&mut playing, send));
+        self.settings
+            .new_ttls
+            .around(send, |send| step(&mut playing, send));
     }
 }
 

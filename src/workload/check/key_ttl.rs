@@ -13,7 +13,13 @@ fn written(workload: &Workload) -> Vec<Spanned<Ttl>> {
         Some((Keys::One(keys), _)) => vec![keys.ttl.clone()],
         Some((Keys::Spaces(entries), _)) => {
             let spaces = entries.0.iter().map(|(_, space)| space.get());
-            spaces.map(|space| space.map(|(space, _)| space.ttl.clone()).unwrap_or_default()).collect()
+            spaces
+                .map(|space| {
+                    space
+                        .map(|(space, _)| space.ttl.clone())
+                        .unwrap_or_default()
+                })
+                .collect()
         }
     }
 }
@@ -84,7 +90,10 @@ pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
                 && reaches(load, (index, &plan.keys.spaces), Operation::expires)
         };
         // A `traffic` phase has the TTL in the commands of the key space.
-        let traffic = plan.key_traffic.as_ref().and_then(|all| all.spaces.get(index));
+        let traffic = plan
+            .key_traffic
+            .as_ref()
+            .and_then(|all| all.spaces.get(index));
         if traffic.is_none_or(|space| space.ttl != *ttl) && !plan.loads().any(sets_it) {
             cx.report(span, "`ttl` has no effect, because no phase without a `ttl` of its own sends `set` or `pexpire` for these keys; \
                 add such a phase, write `then: pexpire` in an operation, or remove `ttl` (a replay and an application have their own)");

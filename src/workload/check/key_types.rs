@@ -306,7 +306,9 @@ mod tests {
 
     /// The range of the number in `{field}` after the phase `first`.
     fn fields(first: &str) -> ArgumentPart {
-        let yaml = format!("keys: {{ count: 9, type: hash }}\nphases: [ {first}, mix: {{ operations: 'HMGET {{key}} {{field}}' }} ]");
+        let yaml = format!(
+            "keys: {{ count: 9, type: hash }}\nphases: [ {first}, mix: {{ operations: 'HMGET {{key}} {{field}}' }} ]"
+        );
         let plan = crate::parse(&yaml).unwrap();
         let Argument::One(parts) = &plan.loads().last().unwrap().operations[0].words[2] else {
             panic!("a field is one argument");

@@ -57,7 +57,10 @@ pub(super) fn keys(
     };
     Keys {
         count,
-        name: one.name.value_or(|| Template::numbered("key-")).as_key_name(),
+        name: one
+            .name
+            .value_or(|| Template::numbered("key-"))
+            .as_key_name(),
         spaces: Vec::new(),
     }
 }

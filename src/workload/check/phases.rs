@@ -66,7 +66,11 @@ pub(super) fn phases(
     let names = names(&list, cx);
     let build = |data: &Data<'_>| -> Vec<Phase> {
         let phases = list.iter().zip(&names);
-        phases.map(|((phase, beside), name)| Phase::new(name.clone(), *beside, action(phase, name, data, cx))).collect()
+        phases
+            .map(|((phase, beside), name)| {
+                Phase::new(name.clone(), *beside, action(phase, name, data, cx))
+            })
+            .collect()
     };
     let warnings = cx.warnings.borrow().len();
     let phases = build(&data);

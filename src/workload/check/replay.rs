@@ -40,7 +40,9 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
     let format = format(phase, cx);
     let on_miss = phase.on_miss.get();
     let mut recorded = RecordedTrace {
-        learns: on_miss.map_or(format == TraceFormat::Monitor, |(word, _)| word.0.eq_ignore_ascii_case("learn")),
+        learns: on_miss.map_or(format == TraceFormat::Monitor, |(word, _)| {
+            word.0.eq_ignore_ascii_case("learn")
+        }),
         may_learn: false,
         ttls: phase.ttl.value().0,
         files: files(&phase.file, cx),
@@ -49,7 +51,8 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
         prefix: String::new(),
         content: None,
     };
-    recorded.may_learn = on_miss.is_none() && !recorded.learns && recorded.why_unlearnable().is_none();
+    recorded.may_learn =
+        on_miss.is_none() && !recorded.learns && recorded.why_unlearnable().is_none();
     let ttl = ttl_of_all_keys(&mut recorded);
     if let (true, Some(why), Some(span)) = (
         recorded.learns,
@@ -73,11 +76,18 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
 
 /// Returns the TTL of the pattern `*`. It leaves the list if the trace has no TTLs that it would replace.
 fn ttl_of_all_keys(trace: &mut RecordedTrace) -> Ttl {
-    let Some(ttl) = trace.ttls.iter().find(|new| new.pattern == "*").map(|new| new.ttl) else {
+    let Some(ttl) = trace
+        .ttls
+        .iter()
+        .find(|new| new.pattern == "*")
+        .map(|new| new.ttl)
+    else {
         return Ttl::None;
     };
     let replaces = match &trace.format {
-        TraceFormat::Csv(columns) => columns.ttl.is_some() || columns.operation.is_some() && ttl != Ttl::None,
+        TraceFormat::Csv(columns) => {
+            columns.ttl.is_some() || columns.operation.is_some() && ttl != Ttl::None
+        }
         TraceFormat::Ids | TraceFormat::Numbered(_) | TraceFormat::OracleGeneral => false,
         _ => true,
     };

@@ -237,7 +237,9 @@ impl Described {
     fn warn(&self, plan: &Plan, cx: &Context<'_>) {
         let loads = plan.phases.iter().enumerate();
         let loads = loads.filter_map(|(index, phase)| Some((index, &phase.name, phase.load()?)));
-        let own: Vec<_> = loads.filter(|(index, ..)| self.traffic.requests_before(*index).is_some()).collect();
+        let own: Vec<_> = loads
+            .filter(|(index, ..)| self.traffic.requests_before(*index).is_some())
+            .collect();
         let has_ttl = self.traffic.spaces.iter().any(|one| one.ttl != Ttl::None);
         let closed = own.iter().find(|(index, _, load)| {
             load.pace == Rate::Closed && self.traffic.fill(*index).is_none()

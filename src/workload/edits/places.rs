@@ -247,7 +247,9 @@ pub(crate) fn write_compared(name: &str, node: &Node, tree: &mut Node) -> Result
             Ok(())
         }
         Dimension::RATE => write_rate(node, tree),
-        Dimension::TTL if crate::ttl_patterns::is_map(node) => crate::ttl_patterns::write(node, tree),
+        Dimension::TTL if crate::ttl_patterns::is_map(node) => {
+            crate::ttl_patterns::write(node, tree)
+        }
         Dimension::TTL => write_ttl(node, tree),
         DISTRIBUTION => write_distribution(node, tree),
         OPERATIONS => write_operations(node, tree),
@@ -274,7 +276,10 @@ fn write_clients(node: &Node, tree: &mut Node) {
 fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
     let known = spaces(tree);
     match path.trim_start_matches(Dimension::OF_KEYS).split_once('.') {
-        Some((space, _)) if !known.iter().any(|name| name == space) && crate::ttl_patterns::in_path(path).is_none() => {
+        Some((space, _))
+            if !known.iter().any(|name| name == space)
+                && crate::ttl_patterns::in_path(path).is_none() =>
+        {
             Err(words::unknown("key space", space, &known))
         }
         _ => paths::set(tree, path, node.clone(), node.span),

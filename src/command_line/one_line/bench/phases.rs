@@ -183,7 +183,9 @@ fn tests(mut tests: Vec<Test>, arguments: &Arguments) -> Result<(Map, Vec<Map>, 
                 let phase = match preparation {
                     Preparation::Once => phase.with("count", 1),
                     Preparation::EachKey => phase.and(filling(keys, arguments)),
-                    Preparation::EachRequest => phase.and(filling(arguments.requests.unwrap_or(REQUESTS), arguments)),
+                    Preparation::EachRequest => {
+                        phase.and(filling(arguments.requests.unwrap_or(REQUESTS), arguments))
+                    }
                 };
                 phases.push(Map::of("mix", phase.with("operations", operations)));
                 continue;
@@ -198,18 +200,16 @@ fn tests(mut tests: Vec<Test>, arguments: &Arguments) -> Result<(Map, Vec<Map>, 
         ));
         titles.push((name, title));
     }
-    Ok((
-        templates.keys(keys),
-        phases,
-        titles,
-    ))
+    Ok((templates.keys(keys), phases, titles))
 }
 
 /// The settings of a phase that sends `count` writes before a test. One client writes the keys in order, so none is left out.
 fn filling(count: u64, arguments: &Arguments) -> Map {
     // About 1 MiB is in flight, so that large values do not fill the server's buffers.
     let pipeline = ((1 << 20) / arguments.payload().max(1)).clamp(1, 64);
-    Map::of("keys", "sequential").with("count", count).with("pipeline", pipeline)
+    Map::of("keys", "sequential")
+        .with("count", count)
+        .with("pipeline", pipeline)
 }
 
 /// With `--sequential`, each kind of placeholder has a counter of its own, so all of them begin a request with the same number.

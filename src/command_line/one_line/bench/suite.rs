@@ -159,7 +159,9 @@ pub(super) fn selected(arguments: &Arguments) -> Result<Vec<Test>, BadInput> {
 fn writes_for(reader: &str, earlier: &[Test], arguments: &Arguments) -> Option<Test> {
     let (_, writer, preparation) = WRITERS.iter().find(|(name, ..)| *name == reader)?;
     let name = format!("{writer}_first");
-    let is_written = earlier.iter().any(|test| test.name == *writer || test.name == name);
+    let is_written = earlier
+        .iter()
+        .any(|test| test.name == *writer || test.name == name);
     if is_written || arguments.own.no_prefix {
         return None;
     }
