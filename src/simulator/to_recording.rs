@@ -12,7 +12,6 @@ use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Speed};
-use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
@@ -20,6 +19,7 @@ use cachebench_model::recording::records::{
     SurvivalRecord, VariantRecord,
 };
 use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::lists::applying;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;

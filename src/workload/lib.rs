@@ -53,6 +53,7 @@ pub mod tolerance;
 pub mod trace_workload;
 pub mod traffic_commands;
 mod ttl;
+pub mod ttl_patterns;
 mod type_conflicts;
 mod warnings;
 mod yaml;

@@ -18,7 +18,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 
 use cachebench_support::input::BadInput;
 use cachebench_support::shell;
-use cachebench_workload::{Edit, Setting};
+use cachebench_workload::{Edit, Setting, ttl_patterns};
 use option_values::List;
 use table::{ROWS, Row};
 
@@ -56,9 +56,12 @@ impl Options {
 
     /// For a command that has no variants.
     pub(super) fn refuse_lists(&self) -> Result<(), BadInput> {
+        let has_one_ttl = ttl_patterns::combined(self.values(Setting::Ttl)).len() == 1;
         let settings = self.0.iter().map(|(row, _)| row.setting);
         settings
-            .filter(|setting| *setting != Setting::Path)
+            .filter(|setting| {
+                *setting != Setting::Path && !(*setting == Setting::Ttl && has_one_ttl)
+            })
             .try_for_each(|setting| self.only(setting).map(drop))
     }
 
@@ -102,6 +105,11 @@ impl Options {
             let option = row.names[0];
             match row.setting {
                 Setting::Path => edits.extend(values.iter().map(|text| Edit::set(option, text))),
+                Setting::Ttl => edits.push(Edit::new(
+                    option,
+                    row.setting,
+                    ttl_patterns::combined(values),
+                )),
                 setting => edits.push(Edit::new(option, setting, values.clone())),
             }
         }

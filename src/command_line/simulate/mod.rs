@@ -28,7 +28,6 @@ use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion, unmeasured};
 use cachebench_model::{Family, PolicyKind};
 use cachebench_planning::goal::{Sought, ttl_setting};
-use cachebench_planning::patterns::PatternRules;
 use cachebench_planning::size_search::{self, Findings, Method};
 use cachebench_planning::steady::{auto_warm_up, computed};
 use cachebench_planning::ttl_search;
@@ -114,17 +113,7 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
 fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
     sources::refuse_server(file)?;
     arguments.refuse_hit_ratio()?;
-    let resolve = |ttls: Option<Edit>| {
-        if arguments.is_workload() {
-            return arguments.resolve_workload(file, ttls);
-        }
-        let mut options = arguments.options.without(arguments.deferred());
-        if let Some(ttls) = ttls {
-            options = options.with(Setting::Ttl, ttls.values);
-        }
-        arguments.trace.resolve(file, &options)
-    };
-    let resolved = resolve(None)?;
+    let resolved = arguments.resolve(file, None)?;
     if *arguments.print_workload {
         return arguments.print(
             &resolved,
@@ -132,7 +121,9 @@ fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
             &[],
         );
     }
-    let recording = answer(arguments, resolved.plan, &|ttls| resolve(Some(ttls)))?;
+    let recording = answer(arguments, resolved.plan, &|ttls| {
+        arguments.resolve(file, Some(ttls))
+    })?;
     publish_recording(&recording, arguments)
 }
 
@@ -216,6 +207,16 @@ fn answer(
     let Some(Sought::Ttl(space)) = &arguments.goal.find else {
         return of_plan(arguments, plan);
     };
+    if space.is_none()
+        && arguments
+            .options
+            .values(Setting::Ttl)
+            .iter()
+            .any(|ttl| ttl.contains('='))
+    {
+        let why = "`--find ttl` would replace the TTLs of --ttl; name the keys whose TTL is sought, as in `--find 'ttl:page:*'`";
+        return Err(BadInput(why.to_owned()).into());
+    }
     let (name, mut edit) = ttl_setting(&plan, space.as_deref())?;
     let recording = ttl_search::search(&name, |ttls| {
         edit.values = ttls;
@@ -358,7 +359,7 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(file.clone()));
     let prepare = |reading: &TraceArgs, file: &Path| {
-        let mut plan = reading.resolve(file, &options)?.plan;
+        let mut plan = reading.resolve(file, &options, None)?.plan;
         let server = arguments.counted_server(&mut plan)?;
         Ok((plan, server))
     };
@@ -392,15 +393,17 @@ fn publish_study(arguments: &Arguments, mut study: report::study::Study) -> anyh
 
 fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     arguments.goal.refuse_for_capture()?;
+    if arguments.fates {
+        let why = "--fates needs the requests of a trace or a workload; write one with `cachebench fit FILE`, and simulate that";
+        return Err(BadInput(why.to_owned()).into());
+    }
     let sources = arguments.sources(source)?;
     let (goals, sizes) = (
         capture::goals(&arguments.goal.objectives.objective)?,
         capture::capacities(&arguments.sizes()?)?,
     );
     let policies = capture::policy_names(&arguments.policies()?)?;
-    let loaded = LongStep::run("reading the capture", false, || {
-        sources.read(PatternRules::default())
-    })?;
+    let loaded = LongStep::run("reading the capture", false, || sources.read())?;
     let goal = goals.iter().copied().reduce(f64::max);
     let outlook = capture::outlook(&loaded, policies, &sizes, goal)?;
     // The report leaves them out, because a hit ratio that is inferred from the log would stand beside the measured one.
@@ -605,10 +608,13 @@ impl Arguments {
         self.sample.unwrap_or(1.0)
     }
 
-    fn resolve_workload(&self, file: &Path, ttls: Option<Edit>) -> anyhow::Result<Resolved> {
+    fn resolve(&self, file: &Path, ttls: Option<Edit>) -> anyhow::Result<Resolved> {
+        let options = self.options.without(self.deferred());
+        if !self.is_workload() {
+            return self.trace.resolve(file, &options, ttls);
+        }
         self.trace.refuse_for(file)?;
         let source = Source::file(file, false, None)?;
-        let options = self.options.without(self.deferred());
         let mut changes = source::changes(&options, true).replacing(ttls);
         if self.options.values(Setting::MemoryLike).len() == 1 {
             changes.compare_no(MEMORY_LIKE);

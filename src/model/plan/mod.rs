@@ -69,12 +69,13 @@ pub use key_traffic::{
     KeyClass, KeyFill, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
 };
 pub use keys::{
-    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
+    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template,
+    Values, covers,
 };
 pub use labels::Labels;
 pub use load::{Action, Load, NumberedFormat, Phase, RecordedTrace, TraceColumns, TraceFormat};
 pub use load::{
-    FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
+    FanOut, KeyDistribution, NewTtl, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
 pub use masked::{hide_scripts, may_have_passwords, texts_mut};

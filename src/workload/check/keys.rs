@@ -57,7 +57,10 @@ pub(super) fn keys(
     };
     Keys {
         count,
-        name: one.name.value_or(|| Template::numbered("key-")),
+        name: one
+            .name
+            .value_or(|| Template::numbered("key-"))
+            .as_key_name(),
         spaces: Vec::new(),
     }
 }
@@ -230,7 +233,8 @@ fn space(
     let start = before.last().map_or(0, |last| last.keys.end);
     let spelt = space
         .name
-        .value_or(|| Template::numbered(format!("{name}:")));
+        .value_or(|| Template::numbered(format!("{name}:")))
+        .as_key_name();
     if let Some(same) = before
         .iter()
         .find(|space| may_collide(&space.spelt, &spelt))

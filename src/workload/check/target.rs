@@ -107,8 +107,11 @@ pub(super) fn set_policy(plan: &mut Plan, workload: &Workload, cx: &Context<'_>)
             && !plan.is_on_memcached()
             && !plan.all_directives().any(is_policy)
         {
-            plan.directives
-                .push(Directive::new(directives::POLICY, directives::USUAL_POLICY));
+            // It comes first, so that an included file can replace it.
+            plan.directives.insert(
+                0,
+                Directive::new(directives::POLICY, directives::USUAL_POLICY),
+            );
         }
         return;
     };

@@ -227,6 +227,9 @@ pub(crate) fn write_compared(name: &str, node: &Node, tree: &mut Node) -> Result
             Ok(())
         }
         Dimension::RATE => write_rate(node, tree),
+        Dimension::TTL if crate::ttl_patterns::is_map(node) => {
+            crate::ttl_patterns::write(node, tree)
+        }
         Dimension::TTL => write_ttl(node, tree),
         DISTRIBUTION => write_distribution(node, tree),
         OPERATIONS => write_operations(node, tree),
@@ -250,7 +253,10 @@ fn write_speed(node: &Node, tree: &mut Node) -> Result<(), String> {
 fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
     let known = spaces(tree);
     match path.trim_start_matches(Dimension::OF_KEYS).split_once('.') {
-        Some((space, _)) if !known.iter().any(|name| name == space) => {
+        Some((space, _))
+            if !known.iter().any(|name| name == space)
+                && crate::ttl_patterns::in_path(path).is_none() =>
+        {
             Err(words::unknown("key space", space, &known))
         }
         _ => paths::set(tree, path, node.clone(), node.span),
@@ -320,7 +326,7 @@ fn write_rate(node: &Node, tree: &mut Node) -> Result<(), String> {
 }
 
 /// Gives the keys one TTL in place of those of the phases. An application and a replay have their own.
-fn write_ttl(node: &Node, tree: &mut Node) -> Result<(), String> {
+pub(crate) fn write_ttl(node: &Node, tree: &mut Node) -> Result<(), String> {
     if has_application(tree) {
         return paths::set(tree, "application.ttl", node.clone(), node.span);
     }
@@ -462,7 +468,7 @@ pub(crate) fn spaces(tree: &Node) -> Vec<String> {
 }
 
 /// The names of the key spaces; empty if the workload has keys of one kind.
-fn spaces_with_settings(tree: &Node) -> Vec<String> {
+pub(crate) fn spaces_with_settings(tree: &Node) -> Vec<String> {
     let first = entries(field(tree, "keys")).first();
     if first.is_some_and(crate::syntax::is_key_space) {
         spaces(tree)
