@@ -31,6 +31,8 @@ pub struct Today<'a> {
     pub policy: Option<&'a str>,
     /// Whether the workload is the start of a plan, whose `--policy` is for the planned cache.
     pub precedes_plan: bool,
+    /// Whether a simulation has `--policy`, which it applies after the workload is read.
+    pub has_other_policy: bool,
 }
 
 /// Adds to `changes` the defaults of [`WORKLOAD`], and the exponent that gives today's hit ratio. Returns the result of `resolve` for them,
@@ -50,7 +52,7 @@ pub fn describe<E: From<BadInput>>(
     let has_key_size = is_given(Setting::KeySize);
     // Beside today's hit ratio, --policy asks what another policy would give.
     let is_todays = today.precedes_plan || today.hit_ratio.is_some() || today.policy.is_some();
-    let has_policy = today.policy.is_some() || !is_todays && is_given(Setting::Policy);
+    let has_policy = today.policy.is_some() || !is_todays && today.has_other_policy;
     let defaults = defaults(
         if is_todays { TODAYS_POLICY } else { "--policy" },
         today.policy,

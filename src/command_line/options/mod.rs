@@ -193,4 +193,6 @@ impl clap::FromArgMatches for Options {
 }
 
 #[cfg(test)]
+mod rule_tests;
+#[cfg(test)]
 mod tests;

@@ -40,7 +40,7 @@ const REPEATED: bool = true;
 
 options! {
     Capacity ["--capacity"] "SIZE,..." REPEATED values::items => {
-        /// Size of the cache: a number of keys such as 10k, or bytes such as 64mb; several sizes, separated by commas, are compared
+        /// Size of the cache, for all masters together: a number of keys such as 10k, or bytes such as 64mb; several are compared
         /// [default: as in the workload, or no limit]
         "run bench"
         /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, bytes such as 512mb, or a share of the
@@ -49,22 +49,23 @@ options! {
         "simulate"
     }
     Policy ["--policy" "--policies"] "POLICY,..." REPEATED values::items => {
-        /// Eviction policy, such as allkeys-lfu; several, separated by commas, are compared [default: as in the workload; with
-        /// --capacity, allkeys-lru]
+        /// Eviction policy, such as allkeys-lfu; several, separated by commas, are compared [default: as in the workload; with a
+        /// capacity, allkeys-lru]
         "run bench"
         /// Eviction policies, separated by commas: server policies such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones
         /// such as clock or arc, or belady, the optimal choice. Parameters follow as in s3-fifo:small=20%, and ./mine.lua is a script
-        /// [default: the policies of the workload, or allkeys-lru-exact; for a capture, today's policy, LRU and LFU]
+        /// [default: the policies of the workload, or allkeys-lru; for a capture, today's policy, LRU and LFU]
         "simulate"
         /// Plan with a different `maxmemory-policy`
         "plan"
     }
     MemoryLike ["--memory-like" "--server"] "SERVER,..." ONCE values::items => {
-        /// Make the embedded server count memory like this server, such as redis-8.8 or valkey-9.1; several are compared
+        /// Make the embedded server count memory like this server, such as redis-8.8 or valkey-9.1, or count its own with
+        /// embedded; several are compared [default: as in the workload, or redis-8.2]
         "run bench"
         /// For sizes in bytes, count memory per key as this server does: embedded, redis-7.0 (Debian's build), redis-7.4, redis-8.2,
-        /// redis-8.8 or valkey-9.1; several are compared [default: `memory-like` of a workload, or the most similar one to its target; for a
-        /// trace, only names and values count]
+        /// redis-8.8 or valkey-9.1; several are compared. With payload, only names and values count [default: `memory-like` of a workload, the
+        /// most similar one to a spawned server, or redis-8.2]
         "simulate"
         /// Server that will run on the nodes, which determines the memory per key: embedded, redis-7.0 (Debian's build), redis-7.4,
         /// redis-8.2, redis-8.8 or valkey-9.1 [default: the sampled server, or redis-8.2]
@@ -96,8 +97,8 @@ options! {
         "run bench simulate plan"
     }
     Values ["--values" "--value-size"] "SIZE,..." ONCE values::sizes => {
-        /// Size of values, such as 2kb, or "{ uniform: { min: 100b, max: 4kb } }"; several are compared. A trace keeps the sizes that it
-        /// has [default: as in the workload, or 100 bytes; with --keys and no file, 1kb]
+        /// Size of values, such as 2kb, or "{ uniform: { min: 100b, max: 4kb } }"; several are compared. For a trace, the size of
+        /// the values that it does not show [default: as in the workload, or 100 bytes; with --keys and no file, 1kb]
         "run simulate plan"
     }
     Ttl ["--ttl"] "[PATTERN=]TTL,..." REPEATED values::ttls => {
@@ -136,8 +137,8 @@ options! {
         /// Requests per second in each measured phase, over all clients: 10k/s, closed (as many as possible), or any other `rate` of a
         /// workload, such as "{ poisson: 10k/s }"; several plain rates are compared
         "run"
-        /// Requests per second of a workload or of --keys, such as 35k/s; several are compared. For a trace or a capture, and beside
-        /// --maxmemory, today's rate at the busiest time [default: taken from the source; with --keys and no file, 10k/s]
+        /// Requests per second of a workload or of --keys, such as 35k/s; several are compared. For a capture, today's rate
+        /// at the busiest time [default: taken from the source; with --keys and no file, 10k/s]
         "simulate"
         /// Today's requests per second at the busiest time, such as 35k/s [default: taken from the source]
         "plan fit"
@@ -162,7 +163,8 @@ options! {
         "run"
     }
     Path ["--set"] "PATH=VALUE" REPEATED values::whole => {
-        /// Change a setting of the workload, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
+        /// Change a setting of the workload, for example keys.count=1M or phases.mix.rate=10k/s; PATH= removes it. It wins over the
+        /// other options, and may be repeated
         "run simulate plan fit"
         /// Change a setting of the workload that --print-workload shows, for example keys.ttl=1h or phases.mix.on_miss=set; may be repeated
         "bench memtier"

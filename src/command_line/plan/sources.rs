@@ -71,6 +71,7 @@ impl TodayArgs {
     pub(crate) fn of_keys(&self) -> Today<'_> {
         Today {
             precedes_plan: false,
+            has_other_policy: false,
             hit_ratio: self.hit_ratio,
             maxmemory: self.maxmemory,
             policy: self.maxmemory_policy.as_deref(),
@@ -231,6 +232,11 @@ impl SourceArgs {
         let source = Source::file(file, false, None)?;
         let changes = source::changes(edits, true);
         Ok(Some((source.resolve(&changes)?, Vec::new())))
+    }
+
+    #[cfg(test)]
+    pub(crate) fn resolved(&self) -> anyhow::Result<Resolved> {
+        Ok(self.workload(&self.edits())?.context("no workload")?.0)
     }
 
     pub(crate) fn is_empty(&self) -> bool {

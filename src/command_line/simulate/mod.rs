@@ -31,6 +31,7 @@ use cachebench_planning::goal::{Sought, ttl_setting};
 use cachebench_planning::size_search::{self, Findings, Method};
 use cachebench_planning::steady::{auto_warm_up, computed};
 use cachebench_planning::ttl_search;
+use cachebench_planning::zipf_keys::Today;
 use cachebench_report as report;
 use cachebench_report::Figures;
 use cachebench_report::metric_values::MetricsByVariant;
@@ -54,6 +55,9 @@ const CACHES: [Setting; 2] = [Setting::Capacity, Setting::Policy];
 
 /// The value of `--memory-like` for a cache without any overhead, as papers on eviction policies assume it.
 const PAYLOAD: &str = "payload";
+
+#[cfg(test)]
+type Pass = (Plan, Vec<CacheSetting>);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -97,7 +101,6 @@ pub(super) struct Arguments {
 
 pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
     arguments.goal.check()?;
-    arguments.input = (arguments.source.as_deref()).map(|source| arguments.trace.input(source));
     arguments.settle_options();
     let arguments = &arguments;
     match arguments.source.as_deref().zip(arguments.input) {
@@ -128,22 +131,13 @@ fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
 }
 
 fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
-    arguments.trace.refuse_for(Path::new("--keys"))?;
-    if arguments.today.sizes.is_some() {
-        let why = "--sizes takes a file with the sizes of the keys in a trace; with --keys, write --capacity or --values";
-        return Err(BadInput(why.to_owned()).into());
-    }
-    // Its warnings and errors are those of a simulation.
-    arguments.server()?;
     let source = Source::of_keys();
-    let mut changes = source::changes(&arguments.options.without(&CACHES), true);
-    if arguments.goal.finds_ttl() && !arguments.options.has(Setting::Ttl) {
-        // The answer must not name the default, which the search replaces.
-        changes
-            .edits
-            .push(Edit::new("--find", Setting::Ttl, vec!["none".to_owned()]));
-    }
-    let (resolved, mut assumptions) = source.describe(&mut changes, arguments.today.of_keys())?;
+    let mut changes = arguments.changes_for_keys()?;
+    let today = Today {
+        has_other_policy: arguments.options.has(Setting::Policy),
+        ..arguments.today.of_keys()
+    };
+    let (resolved, mut assumptions) = source.describe(&mut changes, today)?;
     assumptions.extend(arguments.remarks_on_keys(&resolved)?);
     if *arguments.print_workload {
         let in_command = write_caches(arguments, &source, &mut changes)?;
@@ -502,8 +496,9 @@ fn publish_recording(recording: &Recording, arguments: &Arguments) -> anyhow::Re
 }
 
 impl Arguments {
-    /// Leaves in `options` the sizes, policies and memory model that count.
+    /// Finds out what the files are, and leaves in `options` the sizes, policies and memory model that count.
     fn settle_options(&mut self) {
+        self.input = (self.source.as_deref()).map(|source| self.trace.input(source));
         if !self.options.has(Setting::Capacity)
             && let Some(sizes) = self.today.sizes_of_caches()
         {
@@ -528,6 +523,52 @@ impl Arguments {
                 self.options = self.options.without(&[setting]);
             }
         }
+    }
+
+    fn changes_for_keys(&self) -> Result<Changes, BadInput> {
+        self.trace.refuse_for(Path::new("--keys"))?;
+        if self.today.sizes.is_some() {
+            let why = "--sizes takes a file with the sizes of the keys in a trace; with --keys, write --capacity or --values";
+            return Err(BadInput(why.to_owned()));
+        }
+        // Its warnings and errors are those of a simulation.
+        self.server()?;
+        let mut changes = source::changes(&self.options.without(&CACHES), true);
+        if self.goal.finds_ttl() && !self.options.has(Setting::Ttl) {
+            // The answer must not name the default, which the search replaces.
+            changes
+                .edits
+                .push(Edit::new("--find", Setting::Ttl, vec!["none".to_owned()]));
+        }
+        Ok(changes)
+    }
+
+    /// The workload, and the plan and the caches of each pass.
+    #[cfg(test)]
+    pub(super) fn resolved(mut self) -> anyhow::Result<(Resolved, Vec<Pass>)> {
+        self.settle_options();
+        let resolved = match &self.source {
+            Some(file) => self.resolve(file, None)?,
+            None => {
+                Source::of_keys()
+                    .describe(&mut self.changes_for_keys()?, self.today.of_keys())?
+                    .0
+            }
+        };
+        let mut passes = Vec::new();
+        for mut plan in resolved.plan.own_plans().to_vec() {
+            let server = self.counted_server(&mut plan)?;
+            let (caches, _) = self.caches(
+                &mut plan,
+                Method {
+                    share: None,
+                    server,
+                    is_steady: false,
+                },
+            )?;
+            passes.push((plan, caches));
+        }
+        Ok((resolved, passes))
     }
 
     fn refuse_hit_ratio(&self) -> Result<(), BadInput> {

@@ -91,6 +91,11 @@ impl WorkloadArgs {
         super::print(&resolved, &[command], logins)
     }
 
+    #[cfg(test)]
+    pub(crate) fn resolved(&self, file: &Path) -> anyhow::Result<Resolved> {
+        Ok(self.resolve(file, &self.servers.target, &[])?.2)
+    }
+
     /// The value of `--target` without secrets.
     fn public_target(&self, target: &str, logins: &mut Logins) -> String {
         if let Some(line) = target.strip_prefix("spawn:") {

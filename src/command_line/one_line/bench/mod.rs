@@ -280,6 +280,11 @@ impl Arguments {
         Err(BadInput(why.to_owned()))
     }
 
+    #[cfg(test)]
+    pub(in crate::command_line) fn resolved(&self) -> anyhow::Result<workload::Resolved> {
+        self.own.resolve(&phases::translate(self)?.0, None)
+    }
+
     fn server(&self) -> Server {
         Server {
             target: self.own.target().or(self.uri.clone()),
