@@ -29,6 +29,7 @@ fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
             trace.files.clone_from(&before.files);
             trace.format.clone_from(&before.format);
             trace.content.clone_from(&before.content);
+            trace.ttls.clone_from(&before.ttls);
         }
     }
     undo_ttls_of_spaces(&baseline, &mut candidate);
@@ -143,6 +144,15 @@ fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
                 format!("ttl of {name}"),
                 ttls.map(|all| Vec::from_iter(all.iter().copied().map(text)).join(", ")),
             );
+        }
+        let replaced = [before, now].map(|load| {
+            let all = load.recorded.iter().flat_map(|trace| &trace.ttls);
+            let all = all.map(|new| format!("{}={}", new.pattern, text(new.ttl)));
+            all.reduce(|first, next| format!("{first}, {next}"))
+                .unwrap_or("as recorded".to_owned())
+        });
+        if replaced[0] != replaced[1] {
+            note(format!("TTLs of the trace of {name}"), replaced);
         }
         if let (Some(before), Some(now)) = (&before.recorded, &now.recorded)
             && has_other_trace(baseline, candidate, index)

@@ -1,6 +1,5 @@
 //! Phases of the kind `traffic`, which send what the key spaces describe.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use super::key_classes::{setting_for_traffic, space_traffic};
@@ -11,7 +10,7 @@ use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::syntax::{self, Workload};
-use crate::traffic_commands::{NamedSpace, TrafficCommands, written};
+use crate::traffic_commands::{NamedSpace, TrafficCommands};
 use cachebench_model::limits;
 use cachebench_model::plan::RateSource;
 use cachebench_model::plan::{
