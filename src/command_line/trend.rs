@@ -8,7 +8,7 @@ use super::options::png_args::PngArgs;
 use super::options::shared::{Metrics, Out, Variants};
 use super::publish::{Output, Written, publish};
 use super::{exit_code::Exit, terminal};
-use cachebench_files::write::{RECORDING_FILE, path_texts};
+use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
 use cachebench_report::trend::{History, Question, describe, write_history};

@@ -15,7 +15,7 @@ use server::Server;
 use super::exit_code::{self, Exit};
 use super::options::shared::{MetricsAddress, Out, PrintWorkload, TargetArgs};
 use super::options::{Options, option_values, password};
-use super::report::key_patterns::{self, NameArgs};
+use super::report::key_patterns::NameArgs;
 use super::report::output::OutputArgs;
 use super::run::runs::{self, Observers};
 use super::run::{open_files_limit, provenance, resources, steadiness};

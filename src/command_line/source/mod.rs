@@ -25,7 +25,7 @@ use cachebench_targets as targets;
 use cachebench_workload::examples::BuiltIn;
 use cachebench_workload::printed::Logins;
 use cachebench_workload::redis_test::RedisTest;
-use cachebench_workload::{self as workload, Changes, Resolved};
+use cachebench_workload::{self as workload, Changes, Resolved, Setting};
 use outside_files::OutsideFiles;
 use trace_args::TraceSource;
 use workload_source::WorkloadSource;

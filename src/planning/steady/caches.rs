@@ -8,7 +8,7 @@ use cachebench_model::plan::{Expectation, MEMORY_LIKE, Phase, Plan};
 use cachebench_model::recording::steady_state::{Relation, SteadySpace, SteadyState};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::{Miniature, Steady, SteadyPattern};
-use cachebench_simulator::{CacheSetting, CacheSize, steady_caches};
+use cachebench_simulator::{CacheSetting, steady_caches};
 use cachebench_workload::directive;
 
 /// The caches of a plan, one for each of its variants.
