@@ -66,7 +66,7 @@ target:
                                 #                           (default: 1000/s; with room for over 20,000 keys, a sixth of that number)
     maxmemory: 64mb             # any directive that CONFIG SET accepts
     maxmemory-policy: allkeys-lru
-    memory-like: redis-8.8      # count bytes as this server does; or redis-7.0, redis-7.4, redis-8.2, valkey-9.1 (default: none)
+    memory-like: redis-8.8      # count bytes as this server does; or redis-7.0, redis-7.4, valkey-9.1, none (default: redis-8.2)
                                 # dir and dbfilename: an RDB file to load at the start (default: an empty server)
 
 # How the clients react to failures of a cluster. plain (default): the load generator's own clients, which never send a request again.

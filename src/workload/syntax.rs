@@ -69,11 +69,12 @@ settings! {
         /// The number of threads of the load generator. `auto` uses all CPU cores, minus one if the server runs on this
         /// machine. With the virtual clock of an embedded server it uses one thread, so that a run with one client repeats exactly.
         threads: Threads = "auto";
-        /// The memory limit of the server: a size such as `20mb`, or the number of keys that fit, such as `6000`.
+        /// The memory limit of all masters together: a size such as `20mb`, or the number of keys that fit, such as `6000`.
         /// By default, the configuration of the server is not changed.
         capacity: Capacity = "as_configured";
-        /// What a full server evicts, such as `allkeys-lru` or `allkeys-lfu`. It sets the directive `maxmemory-policy`. By default, the
-        /// server keeps its own policy, which for a new one is `noeviction`: writes fail when the memory is full.
+        /// What a full server evicts, such as `allkeys-lru` or `allkeys-lfu`. It sets the directive `maxmemory-policy`. With a `capacity`,
+        /// the default is `allkeys-lru`. Otherwise it is `noeviction`, under which writes fail when the memory is full. A server that is
+        /// already running keeps its own policy.
         policy: DirectiveValue;
         /// The keys of the workload: their number, such as `50000`, or several key spaces with names, as in `{
         /// users: { count: 1000 }, items: { count: 5000 } }`. This setting is required unless every phase replays a
