@@ -162,7 +162,7 @@ fn unknown_fields_are_named_also_in_the_parts_that_the_migration_replaces() {
     let recording = parse_json(&json);
     let warning = recording.warning_sentences().pop().unwrap();
     let names = "`cells.repetitions.phases.outages.blame`, `cells.repetitions.phases.reads_by_space.median`, \
-                 `plan.expect.left.unit`, `plan.phases.action.load.operations.weight`.";
+                 `plan.expect.left.unit`, `plan.phases.action.operations.weight`.";
     assert!(warning.contains(names), "{warning}");
     let repetition = &recording.variants[0].repetitions[0];
     assert!(repetition.outages.is_some() && repetition.phases[0].replica_lag.is_some());
@@ -186,7 +186,7 @@ fn on_miss_of_the_first_release_lets_set_follow_a_miss() {
     json["plan"]["phases"][1]["action"]["load"]["on_miss"] = json!("retry");
     let warning = parse_json(&json).warning_sentences().pop().unwrap();
     assert!(
-        warning.contains("`plan.phases.action.load.on_miss`"),
+        warning.contains("`plan.phases.action.on_miss`"),
         "{warning}"
     );
 }

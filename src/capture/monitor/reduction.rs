@@ -2,8 +2,7 @@
 
 use crate::hot_keys::KeyReads;
 use cachebench_traces::reduce::NameHasher;
-use cachebench_traces::reduce::lines::LineReducer;
-use cachebench_traces::trace::ApplicationCommands;
+use cachebench_traces::reduce::lines::{ApplicationCommands, LineReducer};
 
 pub struct Reduction {
     pub lines: LineReducer,

@@ -12,6 +12,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encod
 
 use super::layouts::Layouts;
 use super::{NameHasher, NameSample, Reducer, may_end_a_name};
+pub use crate::trace::monitor::single_line::ApplicationCommands;
 use crate::trace::monitor::single_line::{MonitorLine, append_quoted};
 use crate::trace::recorded::names::PatternWords;
 use cachebench_model::command_table::argument_roles::Role;

@@ -47,7 +47,6 @@ pub use decompress::{decompressed, is_compressed};
 pub use exchange::{ErrorCode, Exchange, Outcome, Reply};
 use fault::{Fault, quoted_start, shown};
 pub(crate) use monitor::LOGS_MAX;
-pub use monitor::single_line::ApplicationCommands;
 pub use monitor::start::LogStart;
 pub use monitor::ttl_option;
 pub use operation::Kind;
