@@ -57,7 +57,7 @@ pub(crate) fn measure(rounds: usize, commands: u64) {
         .program()
         .expect("built for this benchmark");
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let workload = "phases: [ replay: { file: traffic.log, format: monitor } ]";
+    let workload = "phases: [ replay: { file: traffic.log, format: monitor, on_miss: nothing } ]";
     fs::write(folder.path().join("workload.yaml"), workload).expect("room for the workload");
     println!(
         "\nMONITOR logs of {commands} commands: millions of commands per CPU second (minimum, median, maximum)"

@@ -224,7 +224,7 @@ fn a_log_in_batches_is_run_again_for_its_speed() {
 fn the_optimum_of_a_replay_is_judged_without_its_trace() {
     let place = Place::with(
         "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\n\
-         phases: [ replay: { file: t.csv, format: csv, columns: { key: key, operation: op }, pipeline: 16 } ]",
+         phases: [ replay: { file: t.csv, format: csv, on_miss: nothing, columns: { key: key, operation: op }, pipeline: 16 } ]",
     );
     let (mut rows, mut random) = ("key,op\n".to_owned(), 1_u64);
     for row in 0..15_000 {

@@ -151,7 +151,7 @@ fn a_gate_compares_the_speed_of_stored_runs_once_they_have_repetitions() {
 
 #[test]
 fn a_trace_that_reads_everything_twice_is_worse_however_it_is_asked() {
-    let place = Place::with("phases: [ replay: { file: t.txt, format: ids } ]");
+    let place = Place::with("phases: [ replay: { file: t.txt, format: ids, on_miss: nothing } ]");
     for (run, copies) in [(1, 1), (2, 2)] {
         let keys = (0..200).map(|request| format!("{}\n", request % 50).repeat(copies));
         fs::write(place.folder().join("t.txt"), keys.collect::<String>()).unwrap();

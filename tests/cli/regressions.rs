@@ -514,7 +514,7 @@ fn a_changed_trace_is_judged_by_its_requests_and_misses() {
         "file: views.csv, format: csv, columns: { key: key, operation: op, size: size }",
     ] {
         let place = Place::with(&format!(
-            "phases: [ replay: {{ {trace}, speed: as_fast_as_possible }} ]"
+            "phases: [ replay: {{ {trace}, on_miss: nothing, speed: as_fast_as_possible }} ]"
         ));
         write_views(&place, 80, 20, 2);
         place.must_end(0, "run workload.yaml --quiet --out base");

@@ -51,7 +51,9 @@ fn log(first_s: u32, key: &str) -> String {
 
 #[test]
 fn check_shows_how_a_trace_is_read() {
-    let place = Place::with("phases: [ replay: { file: [a.txt, b.txt], format: monitor } ]");
+    let place = Place::with(
+        "phases: [ replay: { file: [a.txt, b.txt], format: monitor, on_miss: nothing } ]",
+    );
     let end = "1700000020.0 [0 c] \"HELLO\" \"3\"\nError: Server closed the connection\n";
     save(&place, "a.txt", log(0, "a") + end);
     save(&place, "b.txt", utf16(&log(1, "b")));
@@ -83,7 +85,7 @@ fn check_shows_how_a_trace_is_read() {
 #[test]
 fn the_commands_with_which_clients_connect_cause_no_warning() {
     let place = Place::with(
-        "phases: [ replay: { file: a.txt, format: monitor, speed: as_fast_as_possible } ]",
+        "phases: [ replay: { file: a.txt, format: monitor, on_miss: nothing, speed: as_fast_as_possible } ]",
     );
     let others =
         ["HELLO", "AUTH", "SHUTDOWN"].map(|name| format!("1700000020.0 [0 c] \"{name}\"\n"));

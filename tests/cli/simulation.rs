@@ -22,8 +22,7 @@ fn with_log(workload: &str, lines: impl IntoIterator<Item = impl AsRef<str>>) ->
     place
 }
 
-const REPLAY: &str =
-    "phases: [ replay: { file: t.log, format: monitor, speed: as_fast_as_possible } ]";
+const REPLAY: &str = "phases: [ replay: { file: t.log, format: monitor, on_miss: nothing, speed: as_fast_as_possible } ]";
 
 /// Returns the hits and misses of each cache in the first phase.
 fn reads(place: &Place, subcommand: &str, options: &str) -> Vec<(u64, u64)> {

@@ -50,7 +50,7 @@ fn a_missing_refill_is_named_as_the_cause_of_no_hits() {
     let place = Place::with("");
     std::fs::write(place.folder().join("keys.txt"), "a\nb\n".repeat(50)).unwrap();
     for phase in [
-        "replay: { file: keys.txt, format: ids }",
+        "replay: { file: keys.txt, format: ids, on_miss: nothing }",
         "read: { count: 100 }",
     ] {
         let workload = format!("keys: 2\nphases: [ {phase} ]");

@@ -19,8 +19,18 @@ fn folder(trace: &[u8]) -> TempDir {
     folder
 }
 
+/// Lets a replay send only the requests of its trace, unless its `settings` say what follows a miss.
+fn as_recorded(settings: &str) -> String {
+    if settings.contains("on_miss") {
+        settings.to_owned()
+    } else {
+        format!("on_miss: nothing, {settings}")
+    }
+}
+
 /// Replays the trace in `folder` with `settings`, on an embedded server with room for 200 keys.
 fn replayed(folder: &TempDir, settings: &str) -> Result<Recording, RunError> {
+    let settings = as_recorded(settings);
     let yaml = format!(
         "
 keys: {{ name: \"object:{{i}}\", count: 1000 }}
@@ -131,7 +141,7 @@ fn keys_expire_when_they_did_in_the_trace() {
     let columns = "columns: { key: id, time: time, ttl: ttl, operation: op }";
     for speed in ["as_fast_as_possible", "1000x"] {
         let yaml = format!(
-            "keys: {{ count: 10 }}\ntarget: {{ embedded: {{ clock: virtual }} }}\nphases: [ replay: {{ file: trace, format: \
+            "keys: {{ count: 10 }}\ntarget: {{ embedded: {{ clock: virtual }} }}\nphases: [ replay: {{ on_miss: nothing, file: trace, format: \
              csv, {columns}, speed: {speed} }} ]\n"
         );
         let file = folder.path().join("workload.yaml").display().to_string();
@@ -147,7 +157,7 @@ fn a_fast_replay_with_ttls_on_a_real_clock_causes_a_warning() {
     let folder = folder(EXPIRING.as_bytes());
     let warnings = |ttl: &str| {
         let yaml = format!(
-            "keys: {{ count: 10 }}\ntarget: {{ embedded: {{ clock: real }} }}\nphases: [ replay: {{ file: trace, format: csv, \
+            "keys: {{ count: 10 }}\ntarget: {{ embedded: {{ clock: real }} }}\nphases: [ replay: {{ file: trace, format: csv, on_miss: nothing, \
              columns: {{ key: id, time: time, operation: op{ttl} }}, speed: as_fast_as_possible }} ]\n"
         );
         let file = folder.path().join("workload.yaml").display().to_string();
@@ -354,7 +364,8 @@ fn logged(commands: &str) -> TempDir {
 
 /// Replays the log in `folder` with `settings` on `target`, which has no memory limit.
 fn on_target(folder: &TempDir, target: &str, settings: &[&str]) -> Recording {
-    let phase = |settings| {
+    let phase = |settings: &&str| {
+        let settings = as_recorded(settings);
         format!(
             "replay: {{ file: trace, format: monitor, speed: as_fast_as_possible, {settings} }}"
         )
@@ -503,7 +514,7 @@ fn a_replay_interrupted_before_its_first_request_ends() {
     let folder = folder(&oracle(200_000, 1000));
     let yaml = "
 keys: { count: 1000 }
-phases: [ replay: { file: trace, format: oracle_general, speed: as_fast_as_possible } ]
+phases: [ replay: { file: trace, format: oracle_general, on_miss: nothing, speed: as_fast_as_possible } ]
 ";
     let file = folder.path().join("workload.yaml").display().to_string();
     let plan = load(&file, yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
@@ -524,7 +535,7 @@ fn a_replay_interrupted_with_overdue_requests_ends_and_counts_them() {
     let folder = folder(&oracle(2_000_000, 2_000_000));
     let yaml = "
 keys: { count: 1000 }
-phases: [ replay: { file: trace, format: oracle_general } ]
+phases: [ replay: { file: trace, format: oracle_general, on_miss: nothing } ]
 ";
     let file = folder.path().join("workload.yaml").display().to_string();
     let plan = load(&file, yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));

@@ -91,7 +91,7 @@ fn a_simulated_replay_finds_the_keys_of_the_phase_before_it() {
 keys: {{ count: 1000 }}
 phases:
   - save: {{ count: 1000 }}
-  - replay: {{ file: '{}', format: ids, speed: as_fast_as_possible }}
+  - replay: {{ file: '{}', format: ids, on_miss: nothing, speed: as_fast_as_possible }}
 ",
         file.display()
     );

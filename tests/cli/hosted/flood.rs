@@ -257,7 +257,8 @@ fn serverless_gets_the_mget_of_a_log_split_by_slot() {
     let Some(hosted) = Hosted::start(Service::Serverless, "") else {
         return;
     };
-    let place = Place::with("phases: [ replay: { file: log.txt, format: monitor } ]\n");
+    let place =
+        Place::with("phases: [ replay: { file: log.txt, format: monitor, on_miss: nothing } ]\n");
     let log = [r#""SET" "a" "1""#, r#""MGET" "a" "b""#]
         .map(|line| format!("1700000000.000001 [0 127.0.0.1:1] {line}\n"));
     std::fs::write(place.folder().join("log.txt"), log.concat()).unwrap();

@@ -58,7 +58,7 @@ later | on_miss | read: { name: fill, keys: 100..120, count: 40, on_miss: set }
 later | `insert` | mix: { keys: 0..100, count: 10, operations: { insert: { send: 'SET {key} {value}', key: new } } }
 later | pause | pause: 5ms
 later | flood | flood: { keys: 50..100, warm_up: true }
-later | replay | replay: { file: trace.txt, format: ids, limit: 30 }
+later | replay | replay: { file: trace.txt, format: ids, on_miss: nothing, limit: 30 }
 later | fan_out | fan_out: { count: 10 }";
 
 const COUNT: &str = "count: 1000";

@@ -99,7 +99,7 @@ fn logs_of_jobs(place: &Place, database: u64, size: u64) -> [String; 2] {
     [("jobs", "SETEX", &*written), ("last_jobs", "GET", "")].map(|(name, command, rest)| {
         let line = |job| format!("1700000000.{job:06} [{database} 127.0.0.1:1] \"{command}\" \"job:{job}\"{rest}\n");
         fs::write(place.folder().join(name), (0..1000).map(line).collect::<String>()).unwrap();
-        format!("- replay: {{ name: {name}, file: {name}, format: monitor, speed: as_fast_as_possible, pipeline: 16 }}")
+        format!("- replay: {{ name: {name}, file: {name}, format: monitor, on_miss: nothing, speed: as_fast_as_possible, pipeline: 16 }}")
     })
 }
 

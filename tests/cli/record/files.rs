@@ -85,7 +85,7 @@ fn a_lost_repeated_or_moved_block_is_told() {
     }
     fs::write(
         place.workload(),
-        "phases: [ replay: { file: bad.trace, format: monitor, limit: 1, speed: as_fast_as_possible } ]",
+        "phases: [ replay: { file: bad.trace, format: monitor, on_miss: nothing, limit: 1, speed: as_fast_as_possible } ]",
     )
     .unwrap();
     for line in [

@@ -177,7 +177,7 @@ fn a_gate_lists_what_it_has_not_compared() {
 fn an_earlier_release_excuses_no_more_than_it_can_explain() {
     let proxy = Proxy::start();
     let place = Place::with(
-        "phases: [ replay: { file: app.log, format: monitor, speed: as_fast_as_possible } ]",
+        "phases: [ replay: { file: app.log, format: monitor, on_miss: nothing, speed: as_fast_as_possible } ]",
     );
     let log = [r#""SET" "session:1" "x""#, r#""GET" "session:1""#]
         .map(|command| format!("1700000000.000000 [0 127.0.0.1:5000] {command}\n"));

@@ -372,7 +372,7 @@ fn the_reports_of_a_run_and_a_simulation_have_the_table() {
     let place = place(&suite(), "");
     fs::write(
         place.workload(),
-        "phases: [ replay: { file: main.log, format: monitor, speed: as_fast_as_possible } ]",
+        "phases: [ replay: { file: main.log, format: monitor, on_miss: nothing, speed: as_fast_as_possible } ]",
     )
     .unwrap();
     let table = |line: &str| {
