@@ -4,10 +4,8 @@
 
 use std::ops::ControlFlow;
 
-use embedded_server::text::glob;
-
 use crate::Traces;
-use crate::key_pattern::matching::as_glob;
+use crate::key_pattern::matching::Pattern;
 use crate::key_uses::key_uses;
 use crate::reactions::{Cue, Sink};
 use crate::trace::replayed::{Replayed, number};
@@ -22,8 +20,8 @@ pub struct NewTtls(Vec<Rule>);
 
 #[derive(Debug)]
 struct Rule {
-    /// The pattern as a report shows it, and as a glob. They differ if it has brackets.
-    globs: [Vec<u8>; 2],
+    /// `None` for all keys, including those that a trace only numbers.
+    pattern: Option<Pattern>,
     /// 0 if the keys do not expire.
     ttl_ms: u64,
 }
@@ -31,7 +29,7 @@ struct Rule {
 impl Rule {
     fn new(NewTtl { pattern, ttl }: &NewTtl) -> Self {
         Self {
-            globs: [as_glob(pattern), pattern.clone().into_bytes()],
+            pattern: (pattern != "*").then(|| Pattern::new(pattern)),
             ttl_ms: match ttl {
                 Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX),
                 _ => 0,
@@ -40,11 +38,10 @@ impl Rule {
     }
 
     fn matches(&self, key: Key<'_>) -> bool {
-        match key {
-            Key::Name(name) if self.globs[0] != b"*" => {
-                self.globs.iter().any(|own| glob::matches(own, name))
-            }
-            _ => self.globs[0] == b"*",
+        match (&self.pattern, key) {
+            (None, _) => true,
+            (Some(pattern), Key::Name(name)) => pattern.matches(name),
+            (Some(_), Key::Id(_)) => false,
         }
     }
 }

@@ -28,9 +28,6 @@ pub(super) fn set(node: &mut Node, path: &str, value: Node, span: Span) -> Resul
     if let Some(key) = path.strip_prefix(MEASURED_PHASES) {
         return set_in_measured_phases(node, key, &value);
     }
-    if let Some(pattern) = crate::ttl_patterns::in_path(path) {
-        return crate::ttl_patterns::write_pattern(pattern, &value, node);
-    }
     if matches!(path, "rate" | "for" | "clients" | "pipeline") {
         return Err(format!(
             "`{path}` is a setting of phases; its path is `phases.NAME.{path}`, or `{EVERY_PHASE}{path}` for all phases"

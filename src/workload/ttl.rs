@@ -147,6 +147,12 @@ impl FromYaml for Ttl {
     }
 }
 
+/// Whether a `ttl` is a map from patterns to TTLs. The map of a distribution contains another map.
+pub(super) fn has_patterns(ttl: &Node) -> bool {
+    let first = ttl.entries().first();
+    first.is_some_and(|(_, value)| value.entries().is_empty())
+}
+
 /// The `ttl` of a replay. The pattern `*` is the last one.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReplayTtls(pub(super) Vec<NewTtl>);
@@ -164,7 +170,7 @@ impl FromYaml for ReplayTtls {
             let pattern = pattern.to_owned();
             Some(NewTtl { pattern, ttl })
         };
-        if !crate::ttl_patterns::is_map(node) {
+        if !has_patterns(node) {
             return Some(Self(vec![read("*", node)?]));
         }
         let entries = node.entries().iter();

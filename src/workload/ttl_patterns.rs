@@ -3,6 +3,7 @@
 use crate::edits::places::{self, map_of};
 use crate::from_yaml::FromText as _;
 use crate::paths::{self, child, field, phases_with, put};
+use crate::problem::Span;
 use crate::yaml::{Content, Node};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::{Template, covers};
@@ -36,13 +37,15 @@ pub fn combined(given: &[String]) -> Vec<String> {
     maps.iter().map(braced).collect()
 }
 
-/// Whether a `ttl` is a map from patterns to TTLs. The map of a distribution contains another map.
-pub(crate) fn is_map(ttl: &Node) -> bool {
-    let first = ttl.entries().first();
-    first.is_some_and(|(_, value)| value.entries().is_empty())
+/// Like [`paths::set`], which does not know a path such as `keys.page:*.ttl`.
+pub(crate) fn set(tree: &mut Node, path: &str, value: Node, span: Span) -> Result<(), String> {
+    match in_path(path) {
+        Some(pattern) => write_pattern(pattern, &value, tree),
+        None => paths::set(tree, path, value, span),
+    }
 }
 
-/// The pattern in a path such as `keys.page:*.ttl`.
+/// The pattern in such a path.
 pub(crate) fn in_path(path: &str) -> Option<&str> {
     let name = path
         .strip_prefix(Dimension::OF_KEYS)?
@@ -66,7 +69,7 @@ pub(crate) fn write(ttls: &Node, tree: &mut Node) -> Result<(), String> {
 }
 
 /// Gives `ttl` to the key spaces with this name or pattern, and to the keys of replays that match it.
-pub(crate) fn write_pattern(pattern: &str, ttl: &Node, tree: &mut Node) -> Result<(), String> {
+fn write_pattern(pattern: &str, ttl: &Node, tree: &mut Node) -> Result<(), String> {
     let mut has_replay = false;
     let mut has_own_ttl = false;
     for (kind, settings) in phases_with(tree, Dimension::TTL) {

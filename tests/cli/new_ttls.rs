@@ -57,7 +57,7 @@ fn a_key_misses_once_in_each_of_its_new_ttls() {
             ("app.log --ttl 9s", &[3 * each]),
             ("app.log --ttl 9s --ttl cart:*=none", &[2 * each + 1]),
             ("app.log --ttl cart:*=9s,19s", &[each + 2, each / 2 + 2]),
-            ("app.csv --ttl 9s", &[3 * each]),
+            ("app.csv --ttl 9s --on-miss learn", &[3 * each]),
             ("app.csv --ttl page:*=9s --on-miss set", &[each + 2]),
         ] {
             let line = format!("{subcommand} {options}");
@@ -69,20 +69,36 @@ fn a_key_misses_once_in_each_of_its_new_ttls() {
 }
 
 #[test]
-fn a_replay_phase_refills_as_its_trace_alone_does() {
-    for replay in [
-        "file: app.log, format: monitor",
-        "file: app.csv, format: csv, columns: { key: key, time: time, operation: op, size: size, ttl: ttl }",
-    ] {
-        let place = place("");
-        let workload = format!(
-            "phases: [ replay: {{ {replay}, speed: as_fast_as_possible, ttl: {{ 'page:*': 9s }} }} ]"
-        );
-        fs::write(place.folder().join("w.yaml"), workload).unwrap();
-        for line in ["simulate w.yaml", "run w.yaml"] {
-            assert_eq!(misses(&place, line), [SECONDS / 10 + 2], "{line} {replay}");
+fn a_replay_phase_has_the_ttls_of_its_setting_and_refills_by_default() {
+    let place = place(
+        "phases: [ replay: { file: app.log, format: monitor, speed: as_fast_as_possible, ttl: { 'page:*': 9s } } ]",
+    );
+    for line in ["simulate workload.yaml", "run workload.yaml"] {
+        assert_eq!(misses(&place, line), [SECONDS / 10 + 2], "{line}");
+    }
+}
+
+#[test]
+fn the_refills_of_a_table_are_learned_with_or_without_a_workload() {
+    let place = Place::with(
+        "phases: [ replay: { file: t.csv, format: csv, columns: { key: key, operation: op } } ]",
+    );
+    for (second, learns) in [("set", true), ("get", false)] {
+        let rows = (0..100).map(|key| format!("k{key},get\nk{key},{second}\nk{key},get\n"));
+        fs::write(
+            place.folder().join("t.csv"),
+            format!("key,op\n{}", rows.collect::<String>()),
+        )
+        .unwrap();
+        for line in [
+            "simulate t.csv",
+            "simulate workload.yaml",
+            "run t.csv",
+            "run workload.yaml",
+        ] {
+            assert_eq!(misses(&place, line), [100], "{line}");
             let plan = place.recording().plan;
-            assert!(plan.loads().all(|load| load.reacts()), "{replay}");
+            assert!(plan.loads().all(|load| load.reacts() == learns), "{line}");
         }
     }
 }

@@ -224,11 +224,7 @@ impl Predictor {
         let traffic = watched
             .filter(|_| !self.fitted.today.is_rate_given)
             .map_or(1.0, |_| self.observed_traffic());
-        let has_new_ttls = self
-            .fitted
-            .patterns
-            .iter()
-            .any(|pattern| pattern.options.new_ttl_s.is_some());
+        let has_new_ttls = self.has_new_ttls();
         let curve = |(done, policy): (usize, &String)| {
             on_progress(done as f64 / policies.len() as f64);
             let today = self.with_new_ttls(self.scenario_of_today(traffic));
@@ -251,38 +247,32 @@ impl Predictor {
             }
         };
         let reads = watched.map(|watched| watched.observed.lookups_per_s * watched.seconds);
-        let mut outlook =
-            Outlook {
-                policy: self.fitted.policy.clone().map(|policy| policy.0),
-                maxmemory_bytes: limit,
-                used_bytes,
-                empty_bytes: fixed,
-                hit_ratio: watched
-                    .map(|watched| 1.0 - watched.observed.miss_ratio)
-                    .or(self.fitted.today.hit_ratio),
-                has_new_ttls,
-                has_measured_traffic: !has_new_ttls
-                    && traffic == self.observed_traffic()
-                    && self.fitted.patterns.iter().all(|pattern| {
-                        (pattern.shape.memory_bytes - pattern.bytes_today).abs() < 1.0
-                    }),
-                reads: reads
-                    .unwrap_or(self.fitted.today.reads_per_s * self.fitted.today.seconds)
-                    .round() as u64,
-                masters: self.fitted.masters.round() as u64,
-                curves: policies.iter().enumerate().map(curve).collect(),
-                caveat: None,
-                unranked: None,
-                turnover: self.turnover,
-                watch: if has_new_ttls {
-                    None
-                } else {
-                    self.observation(policies, maxmemory)
-                },
-                unevictable_share: self.unevictable_share(policies),
-                notes: self.notes.sources.clone(),
-                has_model: true,
-            };
+        let mut watch = self.observation(policies, maxmemory);
+        // A watch has observed only today's TTLs.
+        watch.take_if(|_| has_new_ttls);
+        let mut outlook = Outlook {
+            policy: self.fitted.policy.clone().map(|policy| policy.0),
+            maxmemory_bytes: limit,
+            used_bytes,
+            empty_bytes: fixed,
+            hit_ratio: watched
+                .map(|watched| 1.0 - watched.observed.miss_ratio)
+                .or(self.fitted.today.hit_ratio),
+            has_new_ttls,
+            has_measured_traffic: self.is_as_measured(traffic),
+            reads: reads
+                .unwrap_or(self.fitted.today.reads_per_s * self.fitted.today.seconds)
+                .round() as u64,
+            masters: self.fitted.masters.round() as u64,
+            curves: policies.iter().enumerate().map(curve).collect(),
+            caveat: None,
+            unranked: None,
+            turnover: self.turnover,
+            watch,
+            unevictable_share: self.unevictable_share(policies),
+            notes: self.notes.sources.clone(),
+            has_model: true,
+        };
         let contradiction = outlook
             .contradiction()
             .map(|what| format!("Do not rely on this prediction: {what}."));
@@ -291,6 +281,20 @@ impl Predictor {
             .flatten()
             .reduce(|first, second| format!("{first} {second}"));
         outlook
+    }
+
+    fn has_new_ttls(&self) -> bool {
+        let mut patterns = self.fitted.patterns.iter();
+        patterns.any(|pattern| pattern.options.new_ttl_s.is_some())
+    }
+
+    /// Whether the server has measured this `traffic`, with the same TTLs and the same memory per key.
+    fn is_as_measured(&self, traffic: f64) -> bool {
+        let mut patterns = self.fitted.patterns.iter();
+        !self.has_new_ttls()
+            && traffic == self.observed_traffic()
+            && patterns
+                .all(|pattern| (pattern.shape.memory_bytes - pattern.bytes_today).abs() < 1.0)
     }
 
     /// The share of the memory without a TTL, if today's policy or one of `policies` cannot evict it.

@@ -55,7 +55,6 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
         });
     }
     let smallest = watched.observed.curve(&today.replayed()).first()?.0;
-    let caveats = caveats(sources, true);
     let is_volatile = today.evicts_only_with_ttl()
         || curves
             .iter()
@@ -81,7 +80,7 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
         unevictable_share: lasting.filter(|_| is_volatile),
         policy: Some(today.0),
         curves,
-        caveat: Some(caveats.join(" ")).filter(|text| !text.is_empty()),
+        caveat: Some(caveats(sources, true).join(" ")).filter(|text| !text.is_empty()),
         notes: notes(sources, &watched, reason),
     })
 }

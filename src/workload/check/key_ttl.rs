@@ -1,5 +1,6 @@
 //! The `ttl` of keys and key spaces, for the phases that have none of their own.
 
+use super::key_classes::setting_for_traffic;
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
@@ -76,6 +77,15 @@ pub(super) fn apply(load: &mut Load, ttls: &[Ttl], spaces: &[Space], span: Span,
     }
 }
 
+/// Whether the key space `index` has traffic of its own, whose commands set its TTL.
+fn has_traffic(workload: &Workload, index: usize) -> bool {
+    let Some((Keys::Spaces(entries), _)) = workload.keys.get() else {
+        return false;
+    };
+    let space = entries.0.get(index).and_then(|(_, space)| space.get());
+    space.is_some_and(|(space, _)| setting_for_traffic(space).is_some())
+}
+
 /// Reports a `ttl` that no key gets.
 pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
     if cx.compares_ttl || cx.problems.count() > 0 {
@@ -89,12 +99,7 @@ pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
             load.options.space_ttls.get(index).unwrap_or(&load.ttl) == ttl
                 && reaches(load, (index, &plan.keys.spaces), Operation::expires)
         };
-        // A `traffic` phase has the TTL in the commands of the key space.
-        let traffic = plan
-            .key_traffic
-            .as_ref()
-            .and_then(|all| all.spaces.get(index));
-        if traffic.is_none_or(|space| space.ttl != *ttl) && !plan.loads().any(sets_it) {
+        if !has_traffic(workload, index) && !plan.loads().any(sets_it) {
             cx.report(span, "`ttl` has no effect, because no phase without a `ttl` of its own sends `set` or `pexpire` for these keys; \
                 add such a phase, write `then: pexpire` in an operation, or remove `ttl` (a replay and an application have their own)");
         }

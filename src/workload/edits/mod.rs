@@ -118,7 +118,7 @@ impl Loader {
             paths::set_compared(tree, &edit.path, node).map_err(problem)?;
             return Ok(None);
         } else if edit.has_path() {
-            paths::set(tree, &edit.path, node, *span).map_err(problem)?;
+            crate::ttl_patterns::set(tree, &edit.path, node, *span).map_err(problem)?;
             let of_phases = [EVERY_PHASE, MEASURED_PHASES]
                 .into_iter()
                 .find_map(|prefix| edit.path.strip_prefix(prefix));

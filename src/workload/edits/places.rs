@@ -10,6 +10,7 @@ use crate::problem::Span;
 use crate::quantity;
 use crate::syntax::Distribution;
 use crate::yaml::{Content, Node};
+use crate::{ttl, ttl_patterns};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Target, memcached_options};
 use cachebench_support::words;
@@ -225,7 +226,7 @@ fn write_one(setting: Setting, name: &str, node: &Node, tree: &mut Node) -> Resu
                 .ok_or("a running server counts its own memory; leave this option out")?;
             put(settings, name, node.clone());
         }
-        Setting::Ttl if !crate::ttl_patterns::is_map(node) => write_ttl_of_keys(node, tree)?,
+        Setting::Ttl if !ttl::has_patterns(node) => write_ttl_of_keys(node, tree)?,
         Setting::Clients => write_clients(node, tree),
         Setting::Duration | Setting::Rate if !name.starts_with(Dimension::OF_KEYS) => {
             paths::set_in_measured_phases(tree, name, node)?
@@ -247,9 +248,7 @@ pub(crate) fn write_compared(name: &str, node: &Node, tree: &mut Node) -> Result
             Ok(())
         }
         Dimension::RATE => write_rate(node, tree),
-        Dimension::TTL if crate::ttl_patterns::is_map(node) => {
-            crate::ttl_patterns::write(node, tree)
-        }
+        Dimension::TTL if ttl::has_patterns(node) => ttl_patterns::write(node, tree),
         Dimension::TTL => write_ttl(node, tree),
         DISTRIBUTION => write_distribution(node, tree),
         OPERATIONS => write_operations(node, tree),
@@ -277,12 +276,11 @@ fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String
     let known = spaces(tree);
     match path.trim_start_matches(Dimension::OF_KEYS).split_once('.') {
         Some((space, _))
-            if !known.iter().any(|name| name == space)
-                && crate::ttl_patterns::in_path(path).is_none() =>
+            if !known.iter().any(|name| name == space) && ttl_patterns::in_path(path).is_none() =>
         {
             Err(words::unknown("key space", space, &known))
         }
-        _ => paths::set(tree, path, node.clone(), node.span),
+        _ => ttl_patterns::set(tree, path, node.clone(), node.span),
     }
 }
 

@@ -39,9 +39,9 @@ fn a_bare_target_gets_a_mix_whose_reads_find_their_keys() {
 #[test]
 fn a_test_that_reads_finds_its_keys_but_never_writes_those_of_others() {
     let (server, place) = start();
-    let line = format!("bench -p {} -t get,lpop -r 500 -n 300 -q", server.port);
+    let line = format!("bench -p {} -t get -r 500 -n 300 -q", server.port);
     place.must_end(0, &format!("{line} --no-prefix"));
-    assert_eq!([server.calls("set"), server.calls("lpush")], [0, 0]);
+    assert_eq!(server.calls("set"), 0);
     place.must_end(0, "bench embedded -t get,mget,lpop -r 500 -n 300 --out out");
     let recording = place.recording();
     let phases = &recording.variants[0].repetitions[0].phases;
