@@ -114,11 +114,8 @@ impl Loaded {
         };
         let policy_warning = loaded.default_policy_warning(&limits);
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
-        loaded.rules.check(&patterns)?;
-        let warnings = hit_ratio_warning
-            .into_iter()
-            .chain(policy_warning)
-            .collect();
+        let mut warnings = loaded.rules.check(&patterns)?;
+        warnings.extend(hit_ratio_warning.into_iter().chain(policy_warning));
         Ok((loaded, warnings))
     }
 

@@ -214,23 +214,32 @@ impl PatternRules {
             .collect()
     }
 
-    /// Checks that each option has matched one of the `patterns`.
-    pub(crate) fn check(&self, patterns: &[String]) -> Result<(), BadInput> {
-        let is_used = |given: &str| patterns.iter().any(|pattern| covers(given, pattern));
-        let Some((option, given, _)) = self.0.iter().find(|(_, given, _)| !is_used(given)) else {
-            return Ok(());
-        };
-        let advice = if *option == "--database"
-            && given.starts_with(|first: char| first.is_ascii_digit())
-        {
-            format!(". For the rate that the database can handle, write `--database-limit {given}`")
-        } else {
-            "; write one of these".to_owned()
-        };
-        Err(BadInput(format!(
-            "{option} {given}: no key name matches this pattern; the keys have names like {}{advice}",
-            patterns.join(", ")
-        )))
+    /// Checks that each option has matched one of the `patterns`. Only `--growth` may be left without effect, because the question
+    /// about it then stays open.
+    pub(crate) fn check(&self, patterns: &[String]) -> Result<Vec<String>, BadInput> {
+        let mut warnings = Vec::new();
+        let unused = self
+            .0
+            .iter()
+            .filter(|(_, given, _)| !patterns.iter().any(|pattern| covers(given, pattern)));
+        for (option, given, statement) in unused {
+            let start = format!("{option} {given}: no key name matches this pattern");
+            let known = format!("the keys have names like {}", patterns.join(", "));
+            match statement {
+                Statement::Growth(_) => {
+                    warnings.push(format!("{start}, so it has no effect; {known}"))
+                }
+                _ if *option == "--database"
+                    && given.starts_with(|first: char| first.is_ascii_digit()) =>
+                {
+                    return Err(BadInput(format!(
+                        "{start}; {known}. For the rate that the database can handle, write `--database-limit {given}`"
+                    )));
+                }
+                _ => return Err(BadInput(format!("{start}; {known}; write one of these"))),
+            }
+        }
+        Ok(warnings)
     }
 }
 

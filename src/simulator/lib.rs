@@ -82,7 +82,7 @@ use cachebench_model::recording::warning::Kind;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
-use cachebench_traces::key_pattern::matching::followed_patterns;
+use cachebench_traces::key_pattern::followed::followed_patterns;
 use cachebench_traces::trace::replayed::Coverage;
 use cachebench_workload::directive;
 use counts::Counts;

@@ -2,12 +2,14 @@
 //! two recordings used the same trace.
 
 use std::io::{self, Read as _};
+use std::ops::ControlFlow;
 
 use xxhash_rust::xxh3::Xxh3;
 
 use super::traces;
 use crate::Traces;
-use crate::key_uses::KeyUse;
+use crate::key_pattern::matching::Pattern;
+use crate::key_uses::{KeyUse, key_uses};
 use crate::trace;
 use cachebench_model::limits;
 use cachebench_model::plan::outside_files::{HOW_TO_SHOW, WHY_HIDDEN};
@@ -74,8 +76,42 @@ pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
             )
         })?);
     }
-    crate::new_ttls::check_patterns(plan, traces)?;
+    check_patterns(plan, traces)?;
     Ok(look)
+}
+
+/// Refuses a pattern that matches no key of the traces of `plan`, unless it names keys that the workload generates.
+fn check_patterns(plan: &Plan, traces: &Traces) -> Result<(), String> {
+    let replays = || plan.loads().filter_map(|load| load.recorded.as_deref());
+    let mut unmatched: Vec<_> = replays()
+        .flat_map(|trace| &trace.ttls)
+        .filter(|new| new.pattern != "*" && !plan.generates_keys_like(&new.pattern))
+        .map(|new| (&new.pattern, Pattern::new(&new.pattern)))
+        .collect();
+    for recorded in replays() {
+        if unmatched.is_empty() {
+            break;
+        }
+        // The replay reports a damaged trace.
+        let _ = traces.open(recorded)?.for_each_replayed(|request| {
+            key_uses(request, &mut |used| {
+                if let trace::Key::Name(name) = used.key {
+                    unmatched.retain(|(_, pattern)| !pattern.matches(name));
+                }
+            });
+            if unmatched.is_empty() {
+                return ControlFlow::Break(());
+            }
+            ControlFlow::Continue(())
+        });
+    }
+    match unmatched.first() {
+        Some((pattern, _)) => Err(format!(
+            "no key of the trace matches `{pattern}`, so it cannot get another TTL; write a pattern such as `page:*`, as `cachebench \
+             report` shows them"
+        )),
+        None => Ok(()),
+    }
 }
 
 /// An error in a trace quotes its line.

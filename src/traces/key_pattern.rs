@@ -5,6 +5,7 @@
 //! different keys of the sample, since a rare word may be the name of a person. So may one of many words in the same place.
 
 mod compound;
+pub mod followed;
 pub mod matching;
 pub(crate) mod of_traces;
 mod random_text;

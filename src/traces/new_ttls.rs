@@ -2,16 +2,10 @@
 //!
 //! The TTLs are replaced on the way to the cache. The analysis of a log needs the recorded ones to tell which of its lookups missed.
 
-use std::ops::ControlFlow;
-
-use crate::Traces;
 use crate::key_pattern::matching::Pattern;
-use crate::key_uses::key_uses;
-use crate::reactions::{Cue, Sink};
 use crate::trace::replayed::{Replayed, number};
 use crate::trace::{Access, Key, Kind, ttl_option};
-use cachebench_model::command_table::Command;
-use cachebench_model::plan::{Effect, NewTtl, Plan, RecordedTrace, Ttl};
+use cachebench_model::plan::{Effect, NewTtl, RecordedTrace, Ttl};
 
 type Words = Vec<Vec<u8>>;
 
@@ -74,7 +68,7 @@ impl NewTtls {
     }
 
     /// Returns the words of a command with the new TTL of its key, if the command decides that TTL.
-    fn rewritten(&self, recorded: &Replayed<'_>) -> Option<Words> {
+    pub(crate) fn rewritten(&self, recorded: &Replayed<'_>) -> Option<Words> {
         let name = recorded.command.name;
         let [_, key, arguments @ ..] = recorded.words else {
             return None;
@@ -116,7 +110,7 @@ impl NewTtls {
     }
 
     /// The commands that must follow a write which was not rewritten, because it can leave its keys with another TTL or with none.
-    fn followers(&self, write: &Replayed<'_>) -> Vec<Words> {
+    pub(crate) fn followers(&self, write: &Replayed<'_>) -> Vec<Words> {
         let command = write.command;
         let sets_ttls = command.in_ms.is_some() || command.date.is_some();
         let grows = command.growth(|_| false).is_some();
@@ -138,89 +132,12 @@ impl NewTtls {
         };
         write.keys.iter().filter_map(follower).collect()
     }
-
-    /// Calls `play` with a sink that passes commands on to `sink`, with their new TTLs.
-    #[inline]
-    pub(crate) fn around<T>(
-        &self,
-        sink: &mut dyn Sink,
-        play: impl FnOnce(&mut dyn Sink) -> T,
-    ) -> T {
-        if self.is_empty() {
-            return play(sink);
-        }
-        play(&mut WithNewTtls { ttls: self, sink })
-    }
-}
-
-struct WithNewTtls<'a> {
-    ttls: &'a NewTtls,
-    sink: &'a mut dyn Sink,
-}
-
-impl WithNewTtls<'_> {
-    /// Sends `words` for a single key, at the time of the `recorded` command.
-    fn send(&mut self, recorded: &Replayed<'_>, words: &Words, cue: Cue, leader: Option<&[u8]>) {
-        if let Some(command) = Command::of(words) {
-            let replayed = Replayed {
-                words,
-                command,
-                keys: &[1],
-                ..*recorded
-            };
-            self.sink.command(&replayed, cue, leader);
-        }
-    }
-}
-
-impl Sink for WithNewTtls<'_> {
-    fn command(&mut self, recorded: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>) {
-        if let Some(words) = self.ttls.rewritten(recorded) {
-            return self.send(recorded, &words, cue, leader);
-        }
-        let later = cue.for_follower();
-        self.sink.command(recorded, cue, leader);
-        for words in self.ttls.followers(recorded) {
-            self.send(recorded, &words, later.clone(), leader);
-        }
-    }
-}
-
-/// Refuses a pattern that matches no key of the traces of `plan`, unless it names keys that the workload generates.
-pub(crate) fn check_patterns(plan: &Plan, traces: &Traces) -> Result<(), String> {
-    let replays = || plan.loads().filter_map(|load| load.recorded.as_deref());
-    let mut unmatched: Vec<_> = replays()
-        .flat_map(|trace| &trace.ttls)
-        .filter(|new| new.pattern != "*" && !plan.generates_keys_like(&new.pattern))
-        .map(|new| (&new.pattern, Rule::new(new)))
-        .collect();
-    for recorded in replays() {
-        if unmatched.is_empty() {
-            break;
-        }
-        // The replay reports a damaged trace.
-        let _ = traces.open(recorded)?.for_each_replayed(|request| {
-            key_uses(request, &mut |used| {
-                unmatched.retain(|(_, rule)| !rule.matches(used.key));
-            });
-            if unmatched.is_empty() {
-                return ControlFlow::Break(());
-            }
-            ControlFlow::Continue(())
-        });
-    }
-    match unmatched.first() {
-        Some((pattern, _)) => Err(format!(
-            "no key of the trace matches `{pattern}`, so it cannot get another TTL; write a pattern such as `page:*`, as `cachebench \
-             report` shows them"
-        )),
-        None => Ok(()),
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::command_table::Command;
 
     /// What a cache gets for the recorded `line` if `page:*` has a TTL of 10 s, and `cart:*` none.
     fn sent(line: &str) -> String {
@@ -240,12 +157,12 @@ mod tests {
             keys: &keys,
             exchange: Default::default(),
         };
-        let mut lines = Vec::new();
-        let sink = &mut |sent: &Replayed<'_>, _, _: Option<&[u8]>| {
-            lines.push(String::from_utf8(sent.words.join(&b' ')).unwrap());
+        let sent = match ttls.rewritten(&recorded) {
+            Some(words) => vec![words],
+            None => [vec![words.clone()], ttls.followers(&recorded)].concat(),
         };
-        WithNewTtls { ttls: &ttls, sink }.command(&recorded, Cue::default(), None);
-        lines.join("; ")
+        let lines: Vec<_> = sent.iter().map(|words| words.join(&b' ')).collect();
+        String::from_utf8(lines.join(&b"; "[..])).unwrap()
     }
 
     #[test]

@@ -81,13 +81,13 @@ fn a_replay_phase_has_the_ttls_of_its_setting_and_refills_by_default() {
 #[test]
 fn the_refills_of_a_table_are_learned_with_or_without_a_workload() {
     let place = Place::with(
-        "phases: [ replay: { file: t.csv, format: csv, columns: { key: key, operation: op } } ]",
+        "phases: [ replay: { file: t.csv, format: csv, columns: { key: key, operation: op, size: size } } ]",
     );
     for (second, learns) in [("set", true), ("get", false)] {
-        let rows = (0..100).map(|key| format!("k{key},get\nk{key},{second}\nk{key},get\n"));
+        let rows = (0..100).map(|key| format!("k{key},get,9\nk{key},{second},9\nk{key},get,9\n"));
         fs::write(
             place.folder().join("t.csv"),
-            format!("key,op\n{}", rows.collect::<String>()),
+            format!("key,op,size\n{}", rows.collect::<String>()),
         )
         .unwrap();
         for line in [

@@ -198,7 +198,7 @@ fn the_values_of_a_workload_decide_how_many_keys_of_a_replay_fit() {
     let workload = format!(
         "target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}\ncapacity: {{ bytes: 120kb }}\nvalues: {{ template: '{}{{i}}' }}\n{}",
         "x".repeat(1000),
-        REPLAY.replace("file", "on_miss: set, file")
+        REPLAY.replace("on_miss: nothing", "on_miss: set")
     );
     let place = with_log(&workload, (0..200).map(|key| format!("{key} 0 GET k{key}")));
     let [run, simulated] = ["run", "simulate"].map(|subcommand| {
@@ -429,13 +429,13 @@ fn a_key_that_prevents_a_write_was_accessed() {
 #[test]
 fn a_simulation_gives_the_warnings_of_check() {
     let place = crate::tool::Place::with(
-        "keys: { pages: { count: 20, rate: 9/s, ttl: 1s } }\nphases: [save, traffic: { for: 9s }]",
+        "keys: { carts: { new: 9/s, lifetime: 2s, rate: 20/s } }\nphases: [traffic: { for: 9s, clients: 1 }, traffic: { for: 9s, clients: 2 }]",
     );
     let json = |line| -> serde_json::Value {
         serde_json::from_str(&place.must_end(0, line).stdout).unwrap()
     };
     let advice = &json("check workload.yaml --output-format json")["files"][0]["advice"][0];
-    assert!(advice.as_str().unwrap().contains("without a time to live"));
+    assert!(advice.as_str().unwrap().contains("different `clients`"));
     assert_eq!(
         json("simulate workload.yaml --output-format json")["warnings"][0],
         *advice

@@ -9,7 +9,7 @@ use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::Repetition;
 use cachebench_targets::{KeyPolls, ObservedSince, RunningTarget};
 use cachebench_traces::Traces;
-use cachebench_traces::key_pattern::matching::{classifier, followed_patterns};
+use cachebench_traces::key_pattern::{followed::followed_patterns, matching::classifier};
 use cachebench_traffic::fates::{Ending, KeyFates, PatternOf, SharedFates, Sight};
 
 /// The resolution of a server's TTLs. A key can expire so much earlier than its command says.
