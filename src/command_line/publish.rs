@@ -106,7 +106,7 @@ pub(super) fn publish(
     let page = written
         .files
         .iter()
-        .find(|file| file.ends_with(report::PAGE_FILE));
+        .find(|file| file.extension().is_some_and(|ending| ending == "html"));
     let printed = format.print(
         output.json,
         output.document,

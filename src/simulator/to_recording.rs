@@ -6,7 +6,6 @@ use super::cache::SimulatedCache;
 use super::caches::Simulated;
 use super::generated_steps::is_executed;
 use super::passes::closed_loop_rates;
-use super::variants::asks_for_memory;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes, scaled_plan};
 use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
@@ -20,6 +19,7 @@ use cachebench_model::recording::records::{
 };
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::stats::format;
 use cachebench_support::lists::applying;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;
@@ -28,6 +28,7 @@ use cachebench_traffic::survival::score_with_expiry;
 use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
 use cachebench_verdicts::gate::expectations;
+use cachebench_workload::eviction::asks_for_memory;
 use cachebench_workload::{directive, warnings_without_server};
 
 /// Creates the recording of `plan`, of which the caches have got the requests of `simulated`. `phases` holds for each phase the counts
@@ -87,6 +88,7 @@ pub(super) fn of_repetitions(
     warning: Option<String>,
 ) -> Recording {
     let mut warnings = about_workload(&plan);
+    warnings.extend(without_room(&plan, settings));
     warnings.extend(left_out(&plan));
     warnings.extend(warning);
     plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
@@ -210,6 +212,21 @@ fn rate_effects(
         }
     }
     all
+}
+
+/// Returns a warning if the empty server fills a cache, which then refuses every write.
+fn without_room(plan: &Plan, settings: &[CacheSetting]) -> Option<String> {
+    settings.iter().zip(&plan.variants).find_map(|(setting, variant)| {
+        let needed = crate::empty_bytes(plan, Some(variant), setting.size.server()?);
+        (needed >= setting.size.room()).then(|| {
+            format!(
+                "no key fits into {}, because the server needs {} without any; raise the size, or count only names and values with \
+                 `--memory-like payload`",
+                format::bytes(setting.size.room() as f64),
+                format::bytes(needed as f64)
+            )
+        })
+    })
 }
 
 /// Returns a warning if there is no result at all, because no key was read and the workload asks for neither survival nor memory.

@@ -14,13 +14,13 @@ use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
 use super::to_recording::directives;
-use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_traces::Traces;
 use cachebench_workload as workload;
+use cachebench_workload::eviction::asks_for_memory;
 use cachebench_workload::{POLICY, directive, nominal_rate};
 
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
@@ -93,15 +93,6 @@ pub fn compares_without_sizes(plan: &Plan) -> bool {
             .variants
             .iter()
             .all(|variant| variant.directives.is_empty())
-}
-
-pub fn asks_for_memory(plan: &Plan) -> bool {
-    plan.answer_metrics().any(|metric| {
-        matches!(
-            metric,
-            AnyMetric::Run(RunMeasure::UsedMemory | RunMeasure::BytesPerKey)
-        )
-    })
 }
 
 /// Gives `plan` the rate that a run with these `sizes` assumes.

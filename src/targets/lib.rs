@@ -112,7 +112,7 @@ use cachebench_model::plan::{
     Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Plan, Servers, Target,
 };
 use cachebench_model::recording::records::Server;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::system::{CpuQuota, ProcessTree};
 use cachebench_workload::permission::{GivenIn, leaves_server_as_it_is, refusal_message};
 pub use cpu_times::CpuTimes;
@@ -668,10 +668,10 @@ impl RunningTarget {
         interrupt: &StopFlag,
     ) -> Result<RunningTarget, TargetError> {
         let timeout = plan.timeouts.connect;
-        // Nobody runs the embedded server in production, so it counts memory as a real one does, unless a later directive says otherwise.
         let mut defaults: Vec<Directive> = room_for_clients(plan).collect();
-        if target.is_embedded() {
-            defaults.push(Directive::new(MEMORY_LIKE, ServerVersion::USUAL.name()));
+        let server = cachebench_workload::eviction::default_server(plan);
+        if target.is_embedded() && server.memory() != ServerMemory::Embedded {
+            defaults.push(Directive::new(MEMORY_LIKE, server.name()));
         }
         let directives = match target {
             Target::Endpoint(_) => directives.to_vec(),

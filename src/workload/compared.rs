@@ -7,7 +7,6 @@ mod entry;
 
 use super::check::label_of_directive;
 use super::edits::places::{self, COMPARE};
-use super::edits::precedence::value_spans;
 use super::from_yaml::ProblemList;
 use super::paths;
 use super::quantity;
@@ -216,8 +215,10 @@ pub(super) fn is_overridden(name: &str, values: &Node, tree: &Node) -> bool {
         has_later_values: false,
     };
     entry.write(entry.items.len() - 1, &mut combination, &problems);
-    let own = value_spans(values);
-    let is_written = value_spans(&combination.tree)
+    let own = values.value_spans();
+    let is_written = combination
+        .tree
+        .value_spans()
         .iter()
         .any(|span| own.contains(span));
     combination.has_later_values && !is_written

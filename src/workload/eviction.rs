@@ -3,7 +3,9 @@
 use super::directives::{NO_EVICTION, POLICY};
 use super::quantity;
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Plan, Variant};
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 
 /// The value of the server directive `name` in a variant.
 pub fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
@@ -18,6 +20,26 @@ pub fn policy<'a>(plan: &'a Plan, variant: &'a Variant) -> &'a str {
         "lru"
     } else {
         NO_EVICTION
+    })
+}
+
+/// The server whose memory the embedded one counts if the workload names none. Nobody runs the embedded server in production, so that is
+/// a real one. Only its own accounting has no steps and no buffers, which would keep a `capacity` in keys from being met.
+pub fn default_server(plan: &Plan) -> ServerVersion {
+    if matches!(plan.capacity, Capacity::Keys(_)) && !asks_for_memory(plan) {
+        return ServerMemory::Embedded.into();
+    }
+    ServerVersion::USUAL
+}
+
+pub fn asks_for_memory(plan: &Plan) -> bool {
+    plan.answer_metrics().any(|metric| {
+        matches!(
+            metric,
+            AnyMetric::Run(
+                RunMeasure::UsedMemory | RunMeasure::FinalMemory | RunMeasure::BytesPerKey
+            )
+        )
     })
 }
 

@@ -4,7 +4,6 @@
 //! accepts the key. Missing keys are added.
 
 use super::directives::full_name;
-use super::edits::precedence::value_spans;
 use super::from_yaml::FromText as _;
 use super::problem::Span;
 use super::quantity::WarmUp;
@@ -28,9 +27,6 @@ pub(super) fn set(node: &mut Node, path: &str, value: Node, span: Span) -> Resul
     }
     if let Some(key) = path.strip_prefix(MEASURED_PHASES) {
         return set_in_measured_phases(node, key, &value);
-    }
-    if let Some(pattern) = crate::ttl_patterns::in_path(path) {
-        return crate::ttl_patterns::write_pattern(pattern, &value, node);
     }
     if matches!(path, "rate" | "for" | "clients" | "pipeline") {
         return Err(format!(
@@ -112,7 +108,7 @@ pub(super) fn set_in_measured_phases(
 
 /// Removes the setting or the item of a list at `path`. `span` is the position of the option that asks for that.
 pub(super) fn remove_at(tree: &mut Node, path: &str, span: Span) -> Result<(), String> {
-    let before = value_spans(tree).len();
+    let before = tree.value_spans().len();
     // No text has this position, so the mark differs from each empty value that is there already.
     let mark = Node::empty(Span {
         start: usize::MAX,
@@ -120,7 +116,7 @@ pub(super) fn remove_at(tree: &mut Node, path: &str, span: Span) -> Result<(), S
     });
     set(tree, path, mark.clone(), span)?;
     remove_marked(tree, &mark);
-    if value_spans(tree).len() == before {
+    if tree.value_spans().len() == before {
         return Err(format!(
             "the workload has no `{path}` to remove; --print-workload shows its settings"
         ));

@@ -56,6 +56,19 @@ impl Node {
         }
     }
 
+    /// The positions of all texts in this tree, without the keys of its maps.
+    pub(super) fn value_spans(&self) -> Vec<Span> {
+        match &self.content {
+            Content::Nothing => Vec::new(),
+            Content::Scalar(_) => vec![self.span],
+            Content::List(items) => items.iter().flat_map(Self::value_spans).collect(),
+            Content::Map(entries) => entries
+                .iter()
+                .flat_map(|(_, value)| value.value_spans())
+                .collect(),
+        }
+    }
+
     /// A description of the node's value for error messages, such as `a list`.
     pub(super) fn described(&self) -> String {
         match &self.content {

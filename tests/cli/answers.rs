@@ -10,7 +10,7 @@ use cachebench_report::Figures;
 use cachebench_runner::NoObserver;
 use cachebench_workload as workload;
 use cachebench_workload::Changes;
-use cachebench_workload::{Edit, Setting};
+use cachebench_workload::Edit;
 use serde_json::{Value, json};
 
 /// Divides counts from 200 on by `divisor`, and times in seconds by 4.

@@ -1,7 +1,7 @@
 //! Tests the complete error messages for invalid workloads.
 
+use cachebench_workload::Edit;
 use cachebench_workload::{Changes, load, load_with_files};
-use cachebench_workload::{Edit, Setting};
 
 /// Checks that the workload `text` is rejected with exactly the error message `told`.
 fn refused(text: &str, told: &str) {

@@ -135,6 +135,11 @@ impl AbArguments {
             changes.load_side(file, targets.0, ("--baseline-set", &self.baseline_set))?;
         let mut candidate =
             changes.load_side(file, targets.1, ("--candidate-set", &self.candidate_set))?;
+        if baseline.variant_labels() != candidate.variant_labels() {
+            let message = "--baseline-set and --candidate-set cannot change a setting that the workload compares, because both sides need the \
+                           same variants; remove its entry with --set compare.NAME=";
+            return Err(BadInput(message.to_owned()).into());
+        }
         password::fill(&mut baseline)?;
         password::fill(&mut candidate)?;
         let differing = comparable::plan_differences(&baseline, &candidate);

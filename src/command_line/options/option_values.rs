@@ -99,7 +99,10 @@ pub(crate) fn ttls(text: &str) -> Result<List<String>, String> {
     if text.contains('{') && !text.contains('=') {
         return whole(text);
     }
-    let mut pattern = "";
+    // The first pattern can contain commas, as in `{a,b}:*=1h`.
+    let (mut pattern, text) = text
+        .find('=')
+        .map_or(("", text), |place| text.split_at(place + 1));
     let with_pattern = |item| {
         let ttl = str::rsplit(item, '=').next().unwrap_or(item);
         if ttl.len() < item.len() {

@@ -12,8 +12,8 @@ use crate::command_line::plan::sources::SourceArgs;
 use crate::command_line::source::workload_args::WorkloadArgs;
 use crate::command_line::{Arguments, one_line::bench, simulate};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan};
-use cachebench_model::server_memory::ServerVersion;
-use cachebench_simulator::{CacheSetting, variants};
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_simulator::{CacheSetting, CacheSize, variants};
 use cachebench_workload::printed::Logins;
 use cachebench_workload::{POLICY, Resolved, Setting};
 
@@ -55,7 +55,7 @@ const FILES: [(&str, &str); 5] = [
 ];
 
 /// All that decides the figures of one variant.
-type Complete = (Plan, CacheSetting);
+type Complete = (Plan, CacheSetting, Option<ServerMemory>);
 
 /// What a command line comes to.
 struct Outcome {
@@ -68,6 +68,11 @@ struct Outcome {
 fn complete(plan: &Plan, index: usize, cache: CacheSetting) -> Complete {
     let mut plan = plan.only_variant(index);
     let variant = plan.variants.remove(0);
+    let server = variants::server_of(&plan, &variant, Some(ServerVersion::USUAL.memory()));
+    let cache_server = match cache.size {
+        CacheSize::Bytes { server, .. } => server,
+        _ => None,
+    };
     plan.target = plan.target_of(Some(&variant));
     let all = plan.directives.iter().chain(&variant.directives);
     let mut directives: BTreeMap<_, _> = all
@@ -85,7 +90,7 @@ fn complete(plan: &Plan, index: usize, cache: CacheSetting) -> Complete {
     if !plan.has_given_rate() {
         plan.nominal_rate = None;
     }
-    (plan, cache)
+    (plan, cache, cache_server.or(server))
 }
 
 fn as_written(plan: &Plan) -> anyhow::Result<Vec<Complete>> {
@@ -181,7 +186,7 @@ impl Case<'_> {
             let run = Case {
                 start: vec![
                     "run".to_owned(),
-                    self.folder.join("traffic.yaml").display().to_string(),
+                    self.folder.join("mix.yaml").display().to_string(),
                 ],
                 ..*self
             };
@@ -241,7 +246,10 @@ fn starts(subcommand: &str, setting: Setting, folder: &Path) -> Vec<Vec<String>>
         .iter()
         .map(|(name, _)| folder.join(name).display().to_string());
     let mut sources: Vec<String> = match subcommand {
-        "bench" => vec!["--target=embedded -t set,get -r 500".to_owned()],
+        "bench" => vec![
+            "--target=embedded -r 500".to_owned(),
+            "--target=embedded -t set,get".to_owned(),
+        ],
         "plan" | "fit" => files.filter(|file| file.ends_with(".yaml")).collect(),
         _ => files.collect(),
     };

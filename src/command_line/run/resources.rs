@@ -14,7 +14,7 @@ use crate::command_line::terminal;
 /// The estimate is good enough to tell whether a run fits on this machine, but not to size a server.
 const ROUGH_KEYS: &str = "
             The size of the keys is a rough guess that ignores the server's version and encodings.
-            To compute it, use `simulate` with `--memory-like SERVER --set answer=server.used_memory`.";
+            To compute it, use `simulate` with `--set answer=server.used_memory`.";
 
 /// Returns the lines `memory` and `disk`, which continue the description of a plan.
 pub(crate) fn describe(plan: &Plan, needs: &Needs) -> String {

@@ -214,7 +214,15 @@ fn answer(
     let (name, mut edit) = ttl_setting(&plan, space.as_deref())?;
     let recording = ttl_search::search(&name, |ttls| {
         edit.values = ttls;
-        of_plan(arguments, with_ttls(edit.clone())?.plan)
+        let resolved = with_ttls(edit.clone())?;
+        if resolved
+            .warnings
+            .contains(&workload::overridden(&edit.option))
+        {
+            let why = "--set gives the TTL that `--find ttl` is to search; remove one of the two";
+            return Err(BadInput(why.to_owned()).into());
+        }
+        of_plan(arguments, resolved.plan)
     })?;
     if recording
         .variants
@@ -734,7 +742,7 @@ impl Arguments {
             .iter()
             .all(|setting| setting.size == CacheSize::Unlimited)
             && plan.expect.is_empty()
-            && !variants::asks_for_memory(plan);
+            && !workload::eviction::asks_for_memory(plan);
         Ok(if is_open {
             computed::usual_sizes(method.caches(plan, &written))?
         } else {

@@ -16,7 +16,7 @@ use crate::problem::Span;
 use crate::yaml::{self, Content, Node};
 use cachebench_model::plan::compared::Dimension;
 use places::COMPARE;
-use precedence::{latest_source, set_for, value_spans, write_below};
+use precedence::{latest_source, set_for, write_below};
 
 /// An edit with its values as a tree.
 struct Parsed<'a> {
@@ -186,13 +186,13 @@ impl Parsed<'_> {
             ),
             Setting::Path if edit.is_removal() => remove(tree, &edit.path, *span),
             Setting::Path if edit.values.len() > 1 => paths::set_compared(tree, &edit.path, node.clone()),
-            Setting::Path => paths::set(tree, &edit.path, node.clone(), *span),
+            Setting::Path => crate::ttl_patterns::set(tree, &edit.path, node.clone(), *span),
             _ => places::write(edit, node, tree, changes.is_simulated),
         }
     }
 
     fn is_in(&self, tree: &Node) -> bool {
-        let spans = value_spans(tree);
+        let spans = tree.value_spans();
         spans.iter().any(|span| span.source == self.span.source)
     }
 }

@@ -11,6 +11,8 @@ use crate::yaml::{self, Content, Node};
 use cachebench_model::plan::MEMORY_LIKE;
 use cachebench_model::plan::compared::Dimension;
 
+type Entries = Vec<(Node, Node)>;
+
 /// The keys on the way from the top of a workload to the directives of its server.
 const TO_DIRECTIVES: [&str; 6] = [
     Dimension::TARGET,
@@ -21,22 +23,9 @@ const TO_DIRECTIVES: [&str; 6] = [
     "directives",
 ];
 
-/// The positions of all texts in `node`, without the keys of its maps.
-pub(crate) fn value_spans(node: &Node) -> Vec<Span> {
-    match &node.content {
-        Content::Nothing => Vec::new(),
-        Content::Scalar(_) => vec![node.span],
-        Content::List(items) => items.iter().flat_map(value_spans).collect(),
-        Content::Map(entries) => entries
-            .iter()
-            .flat_map(|(_, value)| value_spans(value))
-            .collect(),
-    }
-}
-
 /// The latest source that has written into `node`; 0 is the file.
 pub(crate) fn latest_source(node: &Node) -> usize {
-    let sources = value_spans(node).into_iter().map(|span| span.source);
+    let sources = node.value_spans().into_iter().map(|span| span.source);
     sources.max().unwrap_or(0)
 }
 
@@ -88,7 +77,7 @@ fn restore_later(before: &Node, after: &mut Node, source: usize) -> bool {
             }
         }
         _ => {
-            let mut spans = value_spans(before).into_iter();
+            let mut spans = before.value_spans().into_iter();
             is_restored = spans.any(|span| span.source > source && !contains(after, span));
             if is_restored {
                 after.clone_from(before);
@@ -124,7 +113,7 @@ fn source_of((key, value): &(Node, Node), keys: &[&str]) -> Option<usize> {
 }
 
 /// Calls `visit` for the entries at the top of a workload, and for those of its target.
-fn visit_settings(node: &mut Node, visit: &mut dyn FnMut(&mut Vec<(Node, Node)>)) {
+fn visit_settings(node: &mut Node, visit: &mut dyn FnMut(&mut Entries)) {
     let Content::Map(entries) = &mut node.content else {
         return;
     };
@@ -221,8 +210,10 @@ pub(super) fn address_span(tree: &Node) -> Option<Span> {
         .entries()
         .first()
         .map_or(target, |(_, settings)| settings);
-    let address = field(settings, "url").or(field(settings, "program"));
-    value_spans(address.or(settings.text().map(|_| settings))?).pop()
+    let address = field(settings, "url")
+        .or(field(settings, "program"))
+        .unwrap_or(settings);
+    address.text().map(|_| address.span)
 }
 
 /// The settings of the target that the command line has given one by one. One that gives a whole target counts as a file does.

@@ -1,4 +1,4 @@
-//! An option that has no effect gets a warning. It is an error where the verdict would be false.
+//! An option that could change a figure is applied or refused. Any other option without effect gets a warning.
 
 use std::fs;
 
@@ -8,39 +8,37 @@ const WORKLOAD: &str =
     "target: embedded\nkeys: { count: 9 }\nphases: [ save, read: { rate: 1k/s } ]\n";
 
 #[test]
-fn a_value_that_no_variant_gets_is_named_in_a_warning() {
+fn a_value_that_no_variant_would_get_is_refused() {
+    let place = Place::with(WORKLOAD);
+    fs::write(place.folder().join("trace.csv"), "key,size\na,9\n").unwrap();
     let cases = "\
-compare: { maxmemory-samples: [10, 5] } | --set target.embedded.maxmemory-samples=1 | own `maxmemory-samples`
-compare: { clients: [1, 2] } | --set phases.read.clients=3 | own `clients`
-compare: { rate: [1k/s, 2k/s] } | --set phases.read.rate=3k/s | own `rate`
-compare: { values: [1b, 2b] } | --set values.fixed=3b | own `values`
-compare: { capacity: [2mb, 3mb] } | --set capacity.bytes=4mb | own `capacity`
-compare: { cache: [local, near] } | --set application.cache=global | own `cache`
-compare: { target: [embedded, embedded-cluster] } | --set target=embedded | own `target`
- | --clients 2 --set phases.read.clients=3 | --clients replaces
- | --pipeline 2 --set phases.read.pipeline=3 | --pipeline replaces
- | --policy lru --set policy=lfu | --policy replaces
- | --seed 2 --set seed=3 | --seed replaces
- | --target embedded --set target=embedded-cluster | server on the command line
- | --target embedded --set target.embedded.replicas=1 | takes no `replicas`
- | --target spawn:memcached --set target.embedded.hz=20 | no such option";
+check workload.yaml --target embedded --set target=embedded-cluster | names another server
+check workload.yaml --target embedded --set target.embedded.replicas=1 | takes no `replicas`
+check workload.yaml --target spawn:memcached --set target.embedded.hz=20 | no such option
+check workload.yaml --target spawn:redis-server --memory-like redis-7.4 | counts its own memory
+check workload.yaml --trace-format ids | --trace-format is for a trace
+simulate workload.yaml --maxmemory 9mb --set keys=5 --set valeus=1kb | `valeus`
+simulate trace.csv --capacity 1 --set nothing=1 | `nothing`
+simulate trace.csv --capacity 1 --keys 5 | has its own keys
+simulate trace.csv --capacity 1 --values 5kb | has the sizes of its values
+simulate --keys 9 --set target.embedded.maxmemory-samples=banana | maxmemory-samples";
     for case in cases.lines() {
-        let case: Vec<_> = case.split(" | ").collect();
-        let place = Place::with(&format!("{WORKLOAD}{}", case[0]));
-        let ending = place.must_end(0, &format!("check workload.yaml {}", case[1]));
-        ending.must_be(0, &["warning: --set", case[2]]);
+        let (line, reason) = case.split_once(" | ").unwrap();
+        place.must_end(2, line).must_be(2, &[reason]);
     }
 }
 
 #[test]
-fn a_value_for_one_side_of_an_ab_test_is_refused_under_its_own_name() {
+fn one_side_of_an_ab_test_cannot_fix_a_compared_setting() {
     let place = Place::with(&format!(
         "{WORKLOAD}compare: {{ maxmemory-samples: [10, 5] }}"
     ));
     for option in ["--baseline-set", "--candidate-set"] {
         let set = format!("{option} target.embedded.maxmemory-samples");
         let line = format!("gate workload.yaml --baseline embedded --candidate embedded {set}=1");
-        place.must_end(2, &line).must_be(2, &[&set, "no effect"]);
+        place
+            .must_end(2, &line)
+            .must_be(2, &[option, "same variants"]);
     }
 }
 
@@ -79,15 +77,9 @@ fn an_option_for_another_kind_of_input_is_named_in_a_warning() {
     for (line, option) in [
         ("run workload.yaml", "--wait 1s"),
         ("run workload.yaml", "--key-prefix team:"),
-        ("run workload.yaml", "--trace-format ids"),
-        ("simulate trace.txt --capacity 1", "--set nothing=1"),
         (
             "simulate workload.yaml --capacity 5",
             "--memory-like redis-7.0",
-        ),
-        (
-            "simulate workload.yaml --capacity 5",
-            "--set capacity.keys=6",
         ),
         (
             "plan longer.yaml --traffic 2x --nodes nodes.csv",
