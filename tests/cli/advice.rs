@@ -42,9 +42,9 @@ fn an_advised_option_is_accepted_and_not_advised_again() {
     )
     .unwrap();
     for line in [
-        "simulate workload.yaml --capacity 200kb,400kb",
+        "simulate workload.yaml --capacity 200kb,400kb --memory-like embedded",
         "simulate workload.yaml --objective hit_ratio>=50%",
-        "simulate keys.csv --capacity 20kb,40kb",
+        "simulate keys.csv --capacity 20kb,40kb --memory-like payload",
         "simulate writes.yaml",
         "simulate --keys 10k --capacity 2mb",
         "plan keys.csv --traffic 2x --rate 1k/s --growth *=same",

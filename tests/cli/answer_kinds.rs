@@ -340,7 +340,7 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
 
 #[test]
 fn a_warning_names_its_repetitions_once() {
-    let yaml = "target: { embedded: { maxmemory: 1mb } }\nkeys: { count: 20 }\nvalues: { fixed: 100kb }\nrepeat: 2\nphases: [ save ]\ncompare: { hz: [10, 20] }";
+    let yaml = "target: { embedded: { memory-like: none, maxmemory: 1mb } }\nkeys: { count: 20 }\nvalues: { fixed: 100kb }\nrepeat: 2\nphases: [ save ]\ncompare: { hz: [10, 20] }";
     let recording = crate::common::run_plan(
         &workload::parse(yaml).unwrap(),
         &mut NoObserver,
@@ -386,7 +386,7 @@ fn a_simulation_does_not_recommend_the_optimum() {
         format!("The hit ratio was 0% with lru; the optimum (belady) is {optimum}.")
     );
     assert_eq!(
-        answer("--capacity 2,3"),
+        answer("--capacity 2,3 --policy lru"),
         "The hit ratio was 0% with 2 keys and 99% with 3 keys."
     );
 }
@@ -394,7 +394,7 @@ fn a_simulation_does_not_recommend_the_optimum() {
 #[test]
 fn a_limit_is_not_ranked_as_the_memory_that_a_variant_needs() {
     let told = answer(&run(
-        "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { maxmemory-policy: allkeys-lru } }\nkeys: { count: 1000 }\n\
+        "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru } }\nkeys: { count: 1000 }\n\
          compare: { maxmemory: [100kb, 4mb] }\nphases: [ save: { pipeline: 10 }, read: { pipeline: 10 } ]",
     ));
     assert!(
@@ -403,7 +403,7 @@ fn a_limit_is_not_ranked_as_the_memory_that_a_variant_needs() {
     );
     assert!(told.contains("and 100% with 4 MiB."), "{told}");
     let told = answer(&run(
-        "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { maxmemory-policy: allkeys-lru, maxmemory: 100kb } }\n\
+        "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, maxmemory: 100kb } }\n\
          keys: { count: 1000 }\nphases: [ save: { pipeline: 10 } ]",
     ));
     assert!(told.starts_with("The keys did not fit"), "{told}");

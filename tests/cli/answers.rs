@@ -42,6 +42,9 @@ struct Answered {
     findings: Vec<Value>,
 }
 
+/// A shrunk example has less memory than an empty Redis needs.
+const OWN_MEMORY: &str = "target.embedded.memory-like=none";
+
 fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("workloads/{name}.yaml"));
     let text = fs::read_to_string(&path).unwrap();
@@ -288,7 +291,8 @@ fn a_leaderboard_that_is_evicted_does_not_seem_to_fit() {
         "phases.play.count=10",
         "answer=server.used_memory",
     ];
-    let small = "target={ embedded: { maxmemory: 1mb, maxmemory-policy: allkeys-lru } }";
+    let small =
+        "target={ embedded: { memory-like: none, maxmemory: 1mb, maxmemory-policy: allkeys-lru } }";
     run("leaderboard", 1, &[&set[..], &[small]].concat()).has(["The keys did not fit"]);
     run(
         "leaderboard",
@@ -432,7 +436,11 @@ fn policies_are_ranked_by_the_measured_phase() {
 
 #[test]
 fn the_key_space_that_loses_comes_first() {
-    let shared = run("shared_cache", 100, &["capacity={ bytes: 100kb }"]);
+    let shared = run(
+        "shared_cache",
+        100,
+        &["capacity={ bytes: 100kb }", OWN_MEMORY],
+    );
     shared.ranks(|one| hits(one, "last"));
     let best = |space| {
         shared
@@ -462,7 +470,12 @@ fn key_spaces_with_their_own_traffic() {
     let visitors = run(
         "visitors",
         1,
-        &[short[0], short[1], "compare.maxmemory=[500kb, 12mb]"],
+        &[
+            short[0],
+            short[1],
+            "compare.maxmemory=[500kb, 12mb]",
+            OWN_MEMORY,
+        ],
     );
     let of = |space| Vec::from_iter(visitors.each().map(|(_, one)| hits_of(one, "day", space)));
     let spaces = ["pages", "sessions", "carts"];
@@ -515,7 +528,7 @@ fn values_and_writes() {
     let flood = run(
         "write_flood",
         200,
-        &["capacity.bytes=1mb", "phases.flood.pipeline=1"],
+        &["capacity.bytes=1mb", OWN_MEMORY, "phases.flood.pipeline=1"],
     );
     let (_, refusing) = flood.each().last().unwrap();
     flood.has(["Every request succeeded with allkeys-lru, allkeys-random and volatile-ttl"]);

@@ -135,7 +135,7 @@ fn a_spawned_server_writes_its_logfile() {
 #[test]
 fn a_policy_that_nobody_chose_is_named_if_it_rejects_writes() {
     let place = Place::with(
-        "capacity: { bytes: 2mb }\nkeys: { count: 400 }\nvalues: { fixed: 10kb }\nphases: [ save ]",
+        "target: { embedded: { maxmemory: 2mb } }\nkeys: { count: 400 }\nvalues: { fixed: 10kb }\nphases: [ save ]",
     );
     let is_warned = |ending: &Ending| {
         assert!(

@@ -443,7 +443,7 @@ fn a_baseline_that_the_cache_has_lost_is_recorded_from_the_base_commit() {
     assert!(job.comment().contains("is new, so it has no baseline yet"));
 
     job.write_workload(&workload(
-        "{ embedded: { maxmemory: 60kb, maxmemory-policy: allkeys-lru } }",
+        "{ embedded: { memory-like: none, maxmemory: 60kb, maxmemory-policy: allkeys-lru } }",
     ));
     commit();
     job.without_cache(&good).must_be(3, &[]);

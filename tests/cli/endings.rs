@@ -12,6 +12,7 @@ seed: 7
 keys: { count: 2000 }
 values: { fixed: 100b }
 capacity: { bytes: 161776 }
+target: { embedded: { memory-like: none } }
 phases:
   - save: { keys: all }
   - read: { keys: 0..500 }
@@ -58,7 +59,7 @@ fn a_failed_expectation_is_printed_and_sets_the_exit_code() {
 fn a_full_server_rejects_writes_and_expectations_decide() {
     for (expected, code) in [("save.errors > 0", 0), ("save.errors == 0", 3)] {
         let place = Place::with(&format!(
-            "name: full\nkeys: {{ count: 20k }}\nvalues: {{ fixed: 1000b }}\ncapacity: {{ bytes: 3mb }}\n\
+            "name: full\nkeys: {{ count: 20k }}\nvalues: {{ fixed: 1000b }}\ncapacity: {{ bytes: 3mb }}\npolicy: noeviction\n\
              phases: [ save: {{ pipeline: 10 }}, read: {{ pipeline: 10 }} ]\nexpect: [ {expected} ]\n"
         ));
         Ending::of(&mut place.run()).must_be(code, &[]);

@@ -223,7 +223,7 @@ fn a_log_in_batches_is_run_again_for_its_speed() {
 #[test]
 fn the_optimum_of_a_replay_is_judged_without_its_trace() {
     let place = Place::with(
-        "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\n\
+        "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\ntarget: { embedded: { memory-like: none } }\n\
          phases: [ replay: { file: t.csv, format: csv, on_miss: nothing, columns: { key: key, operation: op }, pipeline: 16 } ]",
     );
     let (mut rows, mut random) = ("key,op\n".to_owned(), 1_u64);
@@ -244,7 +244,7 @@ fn the_optimum_of_a_replay_is_judged_without_its_trace() {
 
 #[test]
 fn an_optimum_that_the_run_has_only_bounded_is_found_without_a_server() {
-    let workload = "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\ntarget: { embedded: { appendonly: yes } }\nthreads: 2\nrepeat: 2\n\
+    let workload = "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\ntarget: { embedded: { memory-like: none, appendonly: yes } }\nthreads: 2\nrepeat: 2\n\
                     phases: [ mix: { operations: { get: 70%, set: 30% }, keys: uniform, count: 15k, clients: 2, pipeline: 16 } ]";
     let place = Place::with_baseline(workload, "");
     let stored = place.text("base/recording.json");

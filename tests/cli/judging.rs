@@ -11,6 +11,7 @@ name: small
 keys: { count: 60 }
 values: { fixed: 1000b }
 capacity: { bytes: 71296 }
+target: { embedded: { memory-like: none } }
 phases:
   - save: { keys: 0..30 }
   - read: { keys: 0..10 }
@@ -282,7 +283,7 @@ const SENSELESS: [(&[&str], &str); 11] = [
     ),
     (
         &["gate", "w.yaml", "--tolerance", "hit_ratio=1%"],
-        "there is nothing to check",
+        "--tolerance needs results to compare with",
     ),
     (
         &[
@@ -360,12 +361,12 @@ fn directives_without_effect_are_rejected_in_compare_and_named_in_a_target() {
     let text = "target: { embedded: { activedefrag: yes } }\nkeys: { count: 1 }\nphases: [ save ]";
     let in_file = crate::tool::Place::with(text).must_end(0, "check workload.yaml");
     in_file.must_be(0, &["has no effect on the embedded server"]);
-    for (set, exit) in [
-        ("compare.io-threads=[1, 4]", 2),
-        ("target.embedded.activedefrag=yes", 0),
+    for set in [
+        "compare.io-threads=[1, 4]",
+        "target.embedded.activedefrag=yes",
     ] {
         let embedded = check(&["--set", set]);
-        assert_eq!(code(&embedded), exit, "{set}");
+        assert_eq!(code(&embedded), 2, "{set}");
         assert!(
             told(&embedded).contains("has no effect on the embedded server"),
             "{set}: {}",

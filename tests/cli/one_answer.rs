@@ -130,8 +130,7 @@ pub(crate) fn must_agree(recording: &Recording) {
     }
 }
 
-const CACHE: &str =
-    "target: { embedded: { maxmemory-policy: allkeys-lru } }\nvalues: { fixed: 1kb }\n";
+const CACHE: &str = "target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru } }\nvalues: { fixed: 1kb }\n";
 const REAL_CLOCK: Target = Target::Embedded {
     clock: ClockKind::Real,
 };

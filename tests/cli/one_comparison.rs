@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::tool::Place;
 
 const READS: &str = "
-target: { embedded: { maxmemory-policy: allkeys-lru, maxmemory-samples: 5 } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, maxmemory-samples: 5 } }
 keys: 5000
 values: 200b
 capacity: 300kb

@@ -32,13 +32,13 @@ fn short_forms_and_options_stand_for_the_long_forms() {
             one,
         ),
         (
-            "capacity: 30\ncompare: { policy: [lru, s3-fifo] }",
+            "capacity: 30\ncompare: { policy: [allkeys-lru, s3-fifo] }",
             "",
             several,
         ),
         (
             "compare: { policy: [lfu] }",
-            "--capacity 30 --policy lru,s3fifo",
+            "--capacity 30 --policy allkeys-lru,s3fifo",
             several,
         ),
     ] {

@@ -70,7 +70,7 @@ fn a_run_leaves_one_screen_and_counts_what_has_no_room() {
         .map(|least| format!("read.errors > {least}"))
         .collect();
     let place = Place::with(&format!(
-        "question: Does it fit?\ntarget: {{ embedded: {{ clock: virtual, maxmemory: 500kb }} }}\nkeys: {{ count: 100 }}\n\
+        "question: Does it fit?\ntarget: {{ embedded: {{ memory-like: none, clock: virtual, maxmemory: 500kb }} }}\nkeys: {{ count: 100 }}\n\
          values: {{ fixed: 10kb }}\nphases: [ save, read ]\nexpect: [ read.hits > 0, {} ]",
         checks.join(", ")
     ));

@@ -18,7 +18,7 @@ name: '</svg><img src=x onerror=alert(1)>'
 keys: { count: 1000 }
 values: { fixed: 1kb }
 compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }
-target: { embedded: { maxmemory: 800kb } }
+target: { embedded: { memory-like: none, maxmemory: 800kb } }
 phases:
   - save: { keys: 0..500 }
   - mix: { rate: { from: 500/s, to: 2k/s, over: 500ms }, operations: { get: 80%, set: 20% }, keys: { zipfian: {} } }

@@ -448,7 +448,7 @@ fn a_small_database_takes_its_turn_in_evictions() {
     fs::write(place.folder().join("log.txt"), log).unwrap();
     let phase = replayed(
         &place,
-        "run log.txt --capacity 1mb --policy allkeys-random --on-miss nothing",
+        "run log.txt --capacity 1mb --memory-like embedded --policy allkeys-random --on-miss nothing",
     );
     assert_eq!((&phase["hits"], &phase["misses"]), (&json!(0), &json!(50)));
 }

@@ -230,7 +230,7 @@ fn errors_fail_an_ab_test_although_both_servers_have_them() {
 }
 
 const FULL: &str = "
-target: { embedded: { maxmemory-policy: noeviction, maxmemory: 100kb } }
+target: { embedded: { memory-like: none, maxmemory-policy: noeviction, maxmemory: 100kb } }
 keys: { count: 100 }
 values: { fixed: 1000b }
 phases:
@@ -289,7 +289,7 @@ phases: [ mix: { operations: get, count: 20 } ]",
 }
 
 const EVICTING: &str = "
-target: { embedded: { maxmemory-policy: allkeys-lru, maxmemory: 200kb, nominal_rate: 10/s } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, maxmemory: 200kb, nominal_rate: 10/s } }
 keys: { count: 400 }
 values: { fixed: 1000b }
 phases: [ save: { pipeline: 10 } ]

@@ -93,7 +93,7 @@ fn each_cache_has_the_values_that_its_own_evictions_leave() {
     let counted = reads(
         &with_log(REPLAY, log),
         "simulate",
-        "--capacity 130kb --policy lru",
+        "--capacity 130kb --policy lru --memory-like embedded",
     );
     assert_eq!(counted, [(20, 0)], "an evicted hash is small again");
 }
@@ -182,7 +182,7 @@ fn an_evicted_string_comes_back_with_its_size_in_the_log() {
     let writes = (0..20).map(|key| format!("0 0 SETEX page:{key} 600 {value}"));
     let reads_of_pages = (0..60).map(|read| format!("1 0 GET page:{}", read % 20));
     let workload = "
-target: { embedded: { maxmemory-policy: allkeys-lru-exact } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru-exact } }
 capacity: { bytes: 200kb }
 values: { fixed: 50b }
 phases: [ replay: { file: t.log, format: monitor, on_miss: set, speed: as_fast_as_possible } ]
@@ -196,7 +196,7 @@ phases: [ replay: { file: t.log, format: monitor, on_miss: set, speed: as_fast_a
 #[test]
 fn the_values_of_a_workload_decide_how_many_keys_of_a_replay_fit() {
     let workload = format!(
-        "target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}\ncapacity: {{ bytes: 120kb }}\nvalues: {{ template: '{}{{i}}' }}\n{}",
+        "target: {{ embedded: {{ memory-like: none, maxmemory-policy: allkeys-lru }} }}\ncapacity: {{ bytes: 120kb }}\nvalues: {{ template: '{}{{i}}' }}\n{}",
         "x".repeat(1000),
         REPLAY.replace("on_miss: nothing", "on_miss: set")
     );
@@ -239,7 +239,7 @@ fn generated_collections_have_their_elements_and_sizes() {
         &mix("hgetall, on_miss: [hset, pexpire], ttl: 1005ms"),
         0.5,
     );
-    let sized = "capacity: { bytes: 150kb }\nvalues: { fixed: 1kb }";
+    let sized = "capacity: { bytes: 1200kb }\nvalues: { fixed: 1kb }";
     must_agree(sized, &mix("{ rpush: 1, lrange: 1 }"), 3.0);
 }
 

@@ -208,7 +208,7 @@ phases:
 fn optima(phases_in_yaml: &str) -> Vec<Option<(u64, f64)>> {
     let recording = recorded(&format!(
         "
-target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}
+target: {{ embedded: {{ memory-like: none, maxmemory-policy: allkeys-lru }} }}
 keys: {{ count: 400 }}
 values: {{ fixed: 4kb }}
 capacity: {{ bytes: 500kb }}

@@ -584,7 +584,10 @@ fn a_log_in_batches_has_the_hits_of_single_commands() {
     for (options, limit) in [
         ("", ""),
         (" EX 1", ""),
-        ("", "capacity: 100kb\npolicy: allkeys-lru\n"),
+        (
+            "",
+            "capacity: 100kb\ntarget: { embedded: { memory-like: none } }\n",
+        ),
     ] {
         let folder = folder(mixed_log(options).as_bytes());
         let file = folder.path().join("workload.yaml").display().to_string();

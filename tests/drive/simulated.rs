@@ -109,7 +109,7 @@ fn a_simulated_replay_writes_values_of_the_size_in_the_workload() {
     std::fs::write(&file, names).expect("a trace");
     let yaml = format!(
         "
-target: {{ embedded: {{ maxmemory-policy: allkeys-lru-exact }} }}
+target: {{ embedded: {{ memory-like: none, maxmemory-policy: allkeys-lru-exact }} }}
 capacity: {{ bytes: 300kb }}
 values: {{ fixed: 1kb }}
 phases:
@@ -127,7 +127,7 @@ phases:
 #[test]
 fn simulated_operations_use_the_same_keys_as_their_commands() {
     let yaml = "
-target: { embedded: { maxmemory-policy: allkeys-lru, nominal_rate: 1k/s } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, nominal_rate: 1k/s } }
 keys: { count: 50k }
 capacity: { bytes: 1mb }
 phases:

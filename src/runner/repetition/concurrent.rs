@@ -257,6 +257,7 @@ mod tests {
     const WORKLOAD: &str = "keys: 600
 values: 500b
 capacity: 100kb
+target: { embedded: { memory-like: none } }
 phases: [ save, read ]
 survival: { groups: { all: 0..600 } }
 compare: { policy: [allkeys-lru, allkeys-random, allkeys-lfu] }

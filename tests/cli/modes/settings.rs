@@ -151,7 +151,7 @@ fn a_simulation_leaves_room_for_the_replication_backlog() {
 fn a_simulation_has_the_memory_of_all_masters() {
     let hits = |masters: u32| {
         let place = Place::with(&format!(
-            "target: {{ embedded-cluster: {{ masters: {masters}, maxmemory: 2mb, maxmemory-policy: allkeys-lru }} }}\n\
+            "target: {{ embedded-cluster: {{ masters: {masters}, memory-like: none, maxmemory: 2mb, maxmemory-policy: allkeys-lru }} }}\n\
              keys: {{ count: 300 }}\nvalues: {{ fixed: 10kb }}\nrepeat: 2\nphases: [ save, read ]"
         ));
         place.must_end(0, "simulate workload.yaml --out out");

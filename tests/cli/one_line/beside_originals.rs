@@ -9,12 +9,12 @@ use super::seen::{Seen, words};
 use crate::common::{Kind, Server, program_or_skip};
 use crate::tool::cachebench;
 
-/// Command lines of redis-benchmark.
+/// Command lines of redis-benchmark. After ` # ` follow the writes with which `bench` prepares a test that only reads.
 const REDIS: [&str; 20] = [
     "-n 6 -c 1 -t ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange,mset",
     "-n 60 -c 2 -r 2 -t lrange_300,lrange_600,mset,zadd,hset,incr",
     "-t set -n 10 -c 1",
-    "-t get -n 10 -c 3",
+    "-t get -n 10 -c 3 # 1 x db0 set key:",
     "-t get,SET -n 160 -r 5 -c 4",
     "-t set -n 160 -r 5 -c 2 -d 100 -P 16",
     "-t set -n 10 -c 1 -P 4",
@@ -35,7 +35,7 @@ const REDIS: [&str; 20] = [
 
 /// Command lines that only valkey-benchmark accepts. Those with `--sequential` have no randomness.
 const VALKEY: [&str; 7] = [
-    "-t mget,xadd -n 100 -r 3 -c 2",
+    "-t mget,xadd -n 100 -r 3 -c 2 # 3 x db0 set key:",
     "-t set -n 25 -r 10 -c 1 --sequential",
     "-n 12 -r 100 -c 1 --sequential zadd z __rand_int__ e:__rand_1st__",
     "-n 6 -r 100 -c 1 --sequential sadd s __rand_int__ __rand_int__",
@@ -77,11 +77,21 @@ fn compare(program: &str, lines: &[&str]) {
     };
     let server = Server::start(Kind::Cachebench, &[]).unwrap();
     for line in lines {
+        let (line, writes) = line.split_once(" # ").unwrap_or((line, ""));
         let summary =
             |mut command| Seen::of(&server, &mut command).summary(line.contains("--sequential"));
         let expected = summary(theirs(&program, &server, line));
         assert!(!expected.is_empty(), "{line}");
-        assert_eq!(summary(ours("bench", &server, line)), expected, "{line}");
+        let sent = summary(ours("bench", &server, line));
+        let is_preparation =
+            |row: &&str| !writes.is_empty() && row.trim_start().starts_with(writes);
+        let (preparations, tests): (Vec<_>, Vec<_>) = sent.lines().partition(is_preparation);
+        assert_eq!(
+            preparations.len(),
+            usize::from(!writes.is_empty()),
+            "{line}: {sent}"
+        );
+        assert_eq!(tests, expected.lines().collect::<Vec<_>>(), "{line}");
     }
 }
 

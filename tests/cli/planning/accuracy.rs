@@ -5,7 +5,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_distr::StandardNormal;
 
 use super::shop::Shop;
-use super::{GROWTH, curve, place_with, plan};
+use super::{curve, growth, place_with, plan};
 
 /// The seeds of shops that had no part in the tuning.
 const SHOPS: std::ops::Range<u64> = 5000..5200;
@@ -78,7 +78,10 @@ fn measure(seed: u64, errors: &mut [Errors; 3]) {
     let sizes = [room.min(all), 2.0 * room.min(all), f64::INFINITY];
     let truths = sizes.map(|room| sale.served(room, 2.0 * shop.ttl_s).hit_ratio());
     for ((files, _), errors) in SOURCES.iter().zip(errors) {
-        let answer = plan(&place, &format!("{files} --traffic {factor}x {GROWTH}"));
+        let answer = plan(
+            &place,
+            &format!("{files} --traffic {factor}x {}", growth(&shop)),
+        );
         for (size, truth) in sizes.iter().zip(truths) {
             let [value, low, high] =
                 ["value", "low", "high"].map(|end| curve::hit_ratio(&answer["sale"], *size, end));

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::shop::{Served, Shop};
 use super::{
-    GROWTH, UNLIMITED, has_note, must_be_near, must_contain, number, place_with, plan, room, save,
+    UNLIMITED, growth, has_note, must_be_near, must_contain, number, place_with, plan, room, save,
 };
 
 const HOUR_S: f64 = 3600.0;
@@ -36,7 +36,7 @@ fn must_come_true(shop: &Shop, today: &Served, sources: &str) -> Value {
     };
     let answer = plan(
         &place_with(today, 4000),
-        &format!("{sources} --traffic 3x --rate {rate:.4}/s {GROWTH}"),
+        &format!("{sources} --traffic 3x --rate {rate:.4}/s {}", growth(shop)),
     );
     let sale = shop
         .traffic(3.0, 3.0 * shop.ttl_s)

@@ -27,6 +27,15 @@ use crate::tool::Place;
 const GROWTH: &str = "--growth session:*=per_visitor --growth *=same";
 const UNLIMITED: f64 = f64::INFINITY;
 
+/// Like [`GROWTH`], for a shop that may have no sessions. A pattern without keys is refused.
+fn growth(shop: &Shop) -> &'static str {
+    if shop.sessions_per_s > 0.0 {
+        GROWTH
+    } else {
+        "--growth *=same"
+    }
+}
+
 fn save(place: &Place, name: &str, content: impl AsRef<[u8]>) {
     fs::write(place.folder().join(name), content).unwrap();
 }

@@ -6,7 +6,7 @@ use super::{Proxy, equal, failed, gate, loses};
 use crate::tool::Place;
 
 const ZIPFIAN: &str = "
-target: { embedded: { maxmemory-policy: allkeys-lru, nominal_rate: 50/s } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, nominal_rate: 50/s } }
 keys: { count: 2k }
 capacity: { bytes: 60kb }
 phases: [ mix: { operations: get, keys: zipfian, on_miss: set, count: 3k, pipeline: 16 } ]

@@ -9,7 +9,7 @@ const SHORT: &str = "--metric hit_ratio --slice 1ms --pair 2ms --warm-up 2ms --o
 
 /// LFU keeps the pages through the flood, and LRU none. Reading them once more brings them back.
 const FLOODED: &str = "
-target: { embedded: { maxmemory-policy: allkeys-lfu, nominal_rate: 100/s } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lfu, nominal_rate: 100/s } }
 keys: { count: 1200 }
 values: { fixed: 1000b }
 capacity: { bytes: 300kb }
