@@ -13,7 +13,7 @@ use crate::key_uses::{KeyUse, key_uses};
 use crate::trace;
 use cachebench_model::limits;
 use cachebench_model::plan::outside_files::{HOW_TO_SHOW, WHY_HIDDEN};
-use cachebench_model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
+use cachebench_model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent, covers};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::words;
 use cachebench_workload::default_sizes;
@@ -85,7 +85,7 @@ fn check_patterns(plan: &Plan, traces: &Traces) -> Result<(), String> {
     let replays = || plan.loads().filter_map(|load| load.recorded.as_deref());
     let mut unmatched: Vec<_> = replays()
         .flat_map(|trace| &trace.ttls)
-        .filter(|new| new.pattern != "*" && !plan.generates_keys_like(&new.pattern))
+        .filter(|new| new.pattern != "*" && !generates_keys_like(plan, &new.pattern))
         .map(|new| (&new.pattern, Pattern::new(&new.pattern)))
         .collect();
     for recorded in replays() {
@@ -112,6 +112,14 @@ fn check_patterns(plan: &Plan, traces: &Traces) -> Result<(), String> {
         )),
         None => Ok(()),
     }
+}
+
+/// Whether a phase draws keys that have this `pattern`, or whose key space has it as its name.
+fn generates_keys_like(plan: &Plan, pattern: &str) -> bool {
+    let mut templates = plan.keys.templates();
+    let is_known = plan.keys.spaces.iter().any(|space| space.name == pattern)
+        || templates.any(|template| covers(pattern, &template.pattern()));
+    is_known && plan.loads().any(|load| load.recorded.is_none())
 }
 
 /// An error in a trace quotes its line.

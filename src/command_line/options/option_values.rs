@@ -126,11 +126,13 @@ pub(crate) fn items(text: &str) -> Result<List<String>, String> {
         .into())
 }
 
-/// In `page:*=10s,1m`, both TTLs are for the pattern. A map of YAML has commas of its own.
+/// In `page:*=10s,1m`, both TTLs are for the pattern. Commas in braces belong to a map of YAML or to a hash tag.
 pub(crate) fn ttls(text: &str) -> Result<List<String>, String> {
-    if text.contains('{') && !text.contains('=') {
-        return whole(text);
-    }
+    let mut depth = 0;
+    let items = text.split(|letter| {
+        depth += i32::from(letter == '{') - i32::from(letter == '}');
+        letter == ',' && depth <= 0
+    });
     let mut pattern = "";
     let with_pattern = |item| {
         let ttl = str::rsplit(item, '=').next().unwrap_or(item);
@@ -139,7 +141,7 @@ pub(crate) fn ttls(text: &str) -> Result<List<String>, String> {
         }
         format!("{pattern}{ttl}")
     };
-    Ok(text.split(',').map(with_pattern).collect::<Vec<_>>().into())
+    Ok(items.map(with_pattern).collect::<Vec<_>>().into())
 }
 
 pub(crate) fn counts(most: u64, text: &str) -> Result<List<String>, String> {

@@ -49,16 +49,6 @@ impl KeySpace {
     }
 }
 
-impl super::Plan {
-    /// Whether a phase draws keys that have this `pattern`, or whose key space has it as its name.
-    pub fn generates_keys_like(&self, pattern: &str) -> bool {
-        let mut patterns = self.keys.templates().map(Template::pattern);
-        let is_known = self.keys.spaces.iter().any(|space| space.name == pattern)
-            || patterns.any(|own| covers(pattern, &own));
-        is_known && self.loads().any(|load| load.recorded.is_none())
-    }
-}
-
 /// Whether `name` has the parts of `pattern` in order, with anything in the place of each `*`.
 pub fn covers(pattern: &str, name: &str) -> bool {
     let mut parts = pattern.split('*');

@@ -307,7 +307,7 @@ mod tests {
     /// The range of the number in `{field}` after the phase `first`.
     fn fields(first: &str) -> ArgumentPart {
         let yaml = format!(
-            "keys: {{ count: 9, type: hash }}\nphases: [ {first}, mix: {{ operations: 'HMGET {{key}} {{field}}' }} ]"
+            "keys: {{ count: 9, type: hash }}\nphases: [ {first}, mix: {{ operations: 'HMGET {{key}} {{field}}', count: 9 }} ]"
         );
         let plan = crate::parse(&yaml).unwrap();
         let Argument::One(parts) = &plan.loads().last().unwrap().operations[0].words[2] else {
@@ -319,7 +319,7 @@ mod tests {
     #[test]
     fn a_template_reads_the_fields_that_the_workload_has_written() {
         assert_eq!(fields("save"), ArgumentPart::Number(0..1));
-        let own_writes = "mix: { name: fill, operations: 'HSET {key} {fields:10}' }";
+        let own_writes = "mix: { name: fill, operations: 'HSET {key} {fields:10}', count: 9 }";
         assert_eq!(fields(own_writes), ArgumentPart::Number(0..10));
     }
 }
