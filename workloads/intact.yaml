@@ -6,7 +6,7 @@
 # and expire, because there are twice as many as fit. Values are random bytes, and some are large.
 #
 #   cachebench run intact.yaml
-#   cachebench run intact.yaml --target spawn:valkey-server
+#   cachebench run intact.yaml --target spawn:valkey-server --set target.embedded.nominal_rate=
 name: intact
 question: Does a cache return exactly what was written to a key?
 seed: 42

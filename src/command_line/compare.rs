@@ -89,13 +89,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     );
     let written = Written::new(&folder, files);
     figures.files = written.paths();
-    let output = Output {
-        json: &figures,
-        document: &figures.describe(&commits, &[]),
-        written,
-        exit: Exit::Done,
-    };
-    publish(arguments.format.into(), output)
+    let document = &figures.describe(&commits, &[]);
+    publish(
+        arguments.format.into(),
+        Output::done(&figures, document, written),
+    )
 }
 
 /// Adds a warning to the recording of an incomplete run, because a smaller load looks like a slower server.

@@ -92,6 +92,18 @@ pub(super) struct Output<'a, J> {
     pub(super) exit: Exit,
 }
 
+impl<'a, J> Output<'a, J> {
+    /// The result of a subcommand that has no verdict.
+    pub(super) fn done(json: &'a J, document: &'a Document, written: Written) -> Self {
+        Self {
+            json,
+            document,
+            written,
+            exit: Exit::Done,
+        }
+    }
+}
+
 /// Prints `output` in the `format` that the user has asked for, and returns its exit code.
 ///
 /// # Errors

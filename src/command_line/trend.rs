@@ -88,13 +88,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .filter(|folder| !folder.as_os_str().is_empty());
     let written = Written::new(folder.unwrap_or(Path::new(".")), files);
     history.figures.files = written.paths();
-    let output = Output {
-        json: &history,
-        document: &describe(&history, None),
-        written,
-        exit: Exit::Done,
-    };
-    publish(arguments.format.into(), output)
+    let document = &describe(&history, None);
+    publish(
+        arguments.format.into(),
+        Output::done(&history, document, written),
+    )
 }
 
 fn variant(asked: Option<&str>, newest: &Recording) -> anyhow::Result<usize> {

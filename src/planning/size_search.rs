@@ -6,6 +6,7 @@ use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
+use cachebench_simulator::final_empty_bytes;
 use cachebench_simulator::smallest::{self, Search, SteadyStates};
 use cachebench_simulator::{CacheSetting, CacheSize, SimulateError};
 use cachebench_support::input::BadInput;
@@ -111,12 +112,13 @@ pub fn search(
             continue;
         }
         let least = least.map_err(BadInput::from)?;
-        let sizes = Vec::from_iter(
-            curve(&least)
-                .into_iter()
-                .map(unit)
-                .chain(given.iter().copied()),
-        );
+        let mut sizes: Vec<Capacity> = curve(&least).into_iter().map(unit).collect();
+        // Half of a small size can be less than the empty server needs.
+        let empty_bytes = method
+            .server
+            .map_or(0, |server| final_empty_bytes(plan, None, server));
+        sizes.retain(|size| !matches!(size, Capacity::Bytes(bytes) if *bytes < empty_bytes && !least.contains(&Some(*bytes))));
+        sizes.extend(given);
         let settings = reported(plan, search.plan(), &sizes, caches)?;
         return Ok((
             settings,

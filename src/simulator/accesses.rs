@@ -167,7 +167,10 @@ mod tests {
         let lines =
             commands.map(|command| format!("1700000000.000000 [0 127.0.0.1:1] {command}\n"));
         std::fs::write(&path, lines.concat()).unwrap();
-        let replay = format!("file: {}, format: monitor", path.display());
+        let replay = format!(
+            "file: {}, format: monitor, on_miss: nothing",
+            path.display()
+        );
         let yaml =
             format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
         let plan = cachebench_workload::parse(&yaml).unwrap();

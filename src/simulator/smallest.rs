@@ -433,7 +433,8 @@ fn trials(
 }
 
 pub fn is_met(recording: &Recording, variant: &str) -> bool {
-    recording.variants.iter().any(|one| one.label == variant)
+    let mut records = recording.variants.iter();
+    records.any(|record| record.label == variant && !has_refused_writes(record))
         && recording
             .expectations
             .iter()
@@ -456,6 +457,10 @@ pub fn judge(recording: &mut Recording, plan: &Plan) -> Result<(), SimulateError
                 .filter(|verdict| verdict.variant == variant.label);
             own.for_each(|verdict| verdict.held = false);
         }
+    }
+    // The steady state of such a cache has no rate of misses, so its objectives have no verdicts.
+    if recording.variants.iter().all(has_refused_writes) {
+        return Ok(());
     }
     match plan.expect.iter().find(|one| {
         recording

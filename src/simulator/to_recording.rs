@@ -467,7 +467,7 @@ mod tests {
     fn a_recording_names_what_can_make_its_results_differ() {
         let yaml = "
 keys: { count: 20k }
-capacity: { bytes: 4mb }
+target: { embedded: { maxmemory: 4mb } }
 phases: [ read: { name: mix, on_miss: set, count: 40k } ]
 ";
         let plan = workload::parse(yaml).unwrap();

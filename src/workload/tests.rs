@@ -124,8 +124,9 @@ fn the_plan_names_the_eviction_policy() {
         line.map(|line| line.trim().to_owned())
     };
     assert_eq!(policy(""), None);
+    assert_eq!(policy("capacity: { keys: 10 }").unwrap(), "allkeys-lru");
     assert!(
-        policy("capacity: { keys: 10 }")
+        policy("compare: { maxmemory: [2mb] }")
             .unwrap()
             .starts_with("noeviction, because")
     );

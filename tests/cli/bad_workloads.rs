@@ -149,10 +149,7 @@ fn a_policy_that_nobody_chose_is_named_if_it_rejects_writes() {
             .any(|one| one.contains("sets no `maxmemory-policy`"))
     };
     assert!(is_warned(&Ending::of(&mut place.run())));
-    let chosen = [
-        "--set",
-        "target={ embedded: { maxmemory-policy: noeviction } }",
-    ];
+    let chosen = ["--set", "target.embedded.maxmemory-policy=noeviction"];
     assert!(!is_warned(&Ending::of(place.run().args(chosen))));
 }
 

@@ -350,7 +350,7 @@ fn a_long_log_of_a_warm_server_gives_the_size_that_exact_lru_needs() {
     let said = output(
         &place,
         0,
-        "simulate log.txt --policy lru --objective hit_ratio>=40%",
+        "simulate log.txt --policy lru --memory-like payload --objective hit_ratio>=40%",
     );
     assert!(
         said["answer"]

@@ -17,12 +17,16 @@ fn a_loop_needs_room_for_all_of_its_keys() {
     let place = Place::with("");
     let keys = Vec::from_iter((0..3650).map(|request| format!("k{}\n", request % 365)));
     std::fs::write(place.folder().join("loop.txt"), keys.concat()).unwrap();
-    let found = simulated(&place, 0, "loop.txt --objective hit_ratio>=80%");
+    let found = simulated(
+        &place,
+        0,
+        "loop.txt --policy lru --objective hit_ratio>=80%",
+    );
     assert_eq!(found["caches"][0]["capacity_keys"], 370);
     let given = simulated(
         &place,
         0,
-        "loop.txt --objective hit_ratio>=80% --capacity 100,400,900",
+        "loop.txt --policy lru --objective hit_ratio>=80% --capacity 100,400,900",
     );
     for (result, size) in [(found, "370 keys"), (given, "400 keys")] {
         let answer = result["answer"].as_str().unwrap();
@@ -32,7 +36,11 @@ fn a_loop_needs_room_for_all_of_its_keys() {
             "{answer}"
         );
     }
-    let unreachable = simulated(&place, 3, "loop.txt --objective hit_ratio>=95%");
+    let unreachable = simulated(
+        &place,
+        3,
+        "loop.txt --policy lru --objective hit_ratio>=95%",
+    );
     assert_eq!(unreachable["caches"][0]["miss_ratio"], 0.1);
     let answer = unreachable["answer"].as_str().unwrap();
     assert!(
@@ -70,7 +78,11 @@ fn uniform_reads_need_their_share_of_the_memory_after_the_warm_up() {
          - read: { name: first, warm_up: true, keys: uniform, on_miss: set, count: 2k }\n\
          - read: { name: then, keys: uniform, on_miss: set, count: 5k }",
     );
-    let found = simulated(&place, 0, "workload.yaml --objective hit_ratio>=70%");
+    let found = simulated(
+        &place,
+        0,
+        "workload.yaml --memory-like embedded --objective hit_ratio>=70%",
+    );
     let bytes = found["caches"][0]["capacity_bytes"].as_f64().unwrap();
     assert!((6.9e6..7.7e6).contains(&bytes), "{bytes}");
 }
@@ -79,7 +91,7 @@ fn uniform_reads_need_their_share_of_the_memory_after_the_warm_up() {
 fn a_cache_that_refuses_writes_meets_no_objective() {
     let place =
         Place::with("policy: noeviction\nkeys: 100\nvalues: 10000b\nphases: [ save, read ]");
-    let line = "workload.yaml --objective server.evicted_keys==0";
+    let line = "workload.yaml --memory-like embedded --objective server.evicted_keys==0";
     let bytes = simulated(&place, 0, line)["caches"][0]["capacity_bytes"]
         .as_f64()
         .unwrap();
@@ -96,7 +108,7 @@ fn a_cluster_without_a_warm_up_gets_the_steady_size_of_each_master() {
     let found = simulated(
         &place,
         0,
-        "workload.yaml --policy allkeys-lru --objective hit_ratio>=50%",
+        "workload.yaml --memory-like embedded --policy allkeys-lru --objective hit_ratio>=50%",
     );
     let kib = found["caches"][0]["capacity_bytes"].as_u64().unwrap() / 3 / 1024;
     assert!((490..560).contains(&kib), "{kib}");

@@ -45,7 +45,7 @@ fn a_list_of_value_sizes_is_compared() {
     let line = "simulate --keys 100k --zipf 0 --values 500b,5kb --capacity 10mb";
     let found = output(&Place::with(""), line);
     let hit_ratio = |size: &str| {
-        found["metrics"][format!("item.values {size} / allkeys-lru")]["day.hit_ratio"].as_f64()
+        found["metrics"][format!("values {size} / allkeys-lru")]["day.hit_ratio"].as_f64()
     };
     // With equally popular keys, the hit ratio is the share of keys that fit. A key takes about 600 or 6,200 bytes.
     assert!(
@@ -74,7 +74,7 @@ compare: { target: { redis: { spawn: { program: redis-server, maxmemory-policy: 
 }
 
 #[test]
-fn a_maxmemory_beside_a_trace_points_to_capacity() {
+fn a_maxmemory_beside_a_trace_gives_the_sizes_to_simulate() {
     let place = Place::with("");
     let rows = (0..20_000).map(|n| format!("{},k{},100,get\n", f64::from(n) / 100.0, n % 700));
     let trace = place.workload().with_file_name("t.csv");
@@ -83,9 +83,11 @@ fn a_maxmemory_beside_a_trace_points_to_capacity() {
         "time,key,size,op\n".to_owned() + &rows.collect::<String>(),
     )
     .unwrap();
-    place
-        .must_end(0, "simulate t.csv --maxmemory 64mb")
-        .must_be(0, &["--capacity instead"]);
+    let caches = |line: &str| output(&place, line)["caches"].clone();
+    assert_eq!(
+        caches("simulate t.csv --maxmemory 64mb"),
+        caches("simulate t.csv --capacity 32mb,64mb,128mb")
+    );
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn an_objective_decides_the_exit_code() {
     let place = Place::with(READS);
     place.must_end(0, "run workload.yaml --objective hit_ratio==50%");
     place.must_end(3, "run workload.yaml --objective hit_ratio>50%");
-    place.must_end(3, "bench embedded -t get -n 50 --objective hits>0");
+    place.must_end(3, "bench embedded -t get -n 50 --objective misses>0");
     let said = place
         .must_end(2, "run workload.yaml --assert hits>0")
         .stderr;
@@ -311,10 +311,10 @@ fn plan_refuses_a_list_because_it_has_no_variants() {
 }
 
 #[test]
-fn a_simulation_of_a_trace_names_its_variants_and_the_options_without_effect() {
+fn a_simulation_of_a_trace_names_its_variants() {
     let place = Place::with("");
     std::fs::write(place.folder().join("t.txt"), "a\nb\na\n").unwrap();
-    let ending = place.must_end(0, "simulate t.txt --capacity 5 --ttl 1s,1h --keys 5");
+    let ending = place.must_end(0, "simulate t.txt --capacity 5 --ttl 1s,1h");
     let rows = ending.stdout.lines();
     assert_eq!(
         rows.filter(|row| row.starts_with("ttl 1")).count(),
@@ -322,7 +322,6 @@ fn a_simulation_of_a_trace_names_its_variants_and_the_options_without_effect() {
         "{}",
         ending.stdout
     );
-    ending.must_be(0, &["--keys", "a trace has its own keys"]);
 }
 
 #[test]

@@ -215,8 +215,8 @@ fn the_memory_of_a_cluster_is_that_of_all_nodes() {
         workload::parse(&yaml).expect("a workload without flaws")
     };
     let plans = [
-        plan("embedded"),
-        plan("{ embedded-cluster: { masters: 3, replicas: 0 } }"),
+        plan("{ embedded: { memory-like: none } }"),
+        plan("{ embedded-cluster: { masters: 3, memory-like: none } }"),
     ];
     let mut rules = only(&[AbMetric::Memory]);
     rules.tolerances = vec![(AbMetric::Memory, Amount::Relative(0.3))];

@@ -121,6 +121,7 @@ name: refused
 keys: { count: 5000 }
 values: { fixed: 1000b }
 capacity: { bytes: 3mb }
+policy: noeviction
 phases: [ save: { keys: all, pipeline: 10 } ]
 ";
     let recording = run(&plan_for(&server, yaml, Allow::All), |_| ()).expect("a recording");

@@ -108,7 +108,7 @@ phases: [ mix: {{ operations: {{ get: 80%, set: 20% }}, keys: zipfian, on_miss: 
 
 fn hits_and_survivors(workload: &str) -> Vec<String> {
     let text = format!(
-        "policy: allkeys-lru\ncapacity: 2mb\nkey_statistics: false\nsurvival: true\n{workload}"
+        "target: {{ embedded: {{ memory-like: none }} }}\ncapacity: 2mb\nkey_statistics: false\nsurvival: true\n{workload}"
     );
     let recording =
         run(&workload::parse(&text).expect("a valid workload"), |_| ()).expect("a recording");

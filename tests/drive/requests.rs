@@ -176,9 +176,9 @@ expect: [mix-3.errors == 0, mix-3.hits == 90, mix-3.aborts == 0]",
 fn transactions_follow_their_slot_to_another_node() {
     let (cluster, _folder) = cluster(2, 0);
     let mut nodes = cluster.addresses();
-    nodes.sort_by_key(|node| ask(*node, "EXISTS {{a}}").starts_with("-MOVED"));
+    nodes.sort_by_key(|node| ask(*node, "EXISTS {a}").starts_with("-MOVED"));
     let (from, to) = (nodes[0], nodes[1]);
-    let slot = ask(from, "CLUSTER KEYSLOT {{a}}").replace(':', "");
+    let slot = ask(from, "CLUSTER KEYSLOT {a}").replace(':', "");
     let id = |node| -> String {
         redis::cmd("CLUSTER")
             .arg("MYID")

@@ -25,7 +25,15 @@ fn shipped() -> Vec<(PathBuf, String)> {
 }
 
 fn plan(path: &Path, text: &str, target: Option<&str>) -> Plan {
+    // On a real clock, keys would not expire as they do at the nominal rate. The comments of these examples say so.
+    let needs_rate = target.is_some()
+        && ["intact.yaml", "ttl_jitter.yaml"]
+            .iter()
+            .any(|name| path.ends_with(name));
+    let removal = needs_rate
+        .then(|| cachebench_workload::Edit::set("--set", "target.embedded.nominal_rate="));
     let overrides = Changes {
+        edits: removal.into_iter().collect(),
         target: target.map(str::to_owned),
         ..Changes::default()
     };

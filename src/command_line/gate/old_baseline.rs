@@ -94,7 +94,8 @@ fn renewed(baseline: &Plan, current: &Plan, is_changed: bool) -> Plan {
                 load.until = now.until;
             }
             if let (Some(trace), Some(now)) = (&mut load.recorded, &now.recorded)
-                && trace.content == now.content
+                // A workload that has not run yet does not know its traces. The baseline's are checked before it runs again.
+                && (now.content.is_none() || trace.content == now.content)
             {
                 trace.files.clone_from(&now.files);
             }

@@ -94,15 +94,14 @@ pub(crate) fn items(text: &str) -> Result<List<String>, String> {
     List::parse(text, |item| Ok(item.to_owned()))
 }
 
-/// In `page:*=10s,1m`, both TTLs are for the pattern. A map of YAML has commas of its own.
+/// In `page:*=10s,1m`, both TTLs are for the pattern. Commas in braces belong to a map of YAML or to a hash tag.
 pub(crate) fn ttls(text: &str) -> Result<List<String>, String> {
-    if text.contains('{') && !text.contains('=') {
-        return whole(text);
-    }
-    // The first pattern can contain commas, as in `{a,b}:*=1h`.
-    let (mut pattern, text) = text
-        .find('=')
-        .map_or(("", text), |place| text.split_at(place + 1));
+    let mut depth = 0;
+    let items = text.split(|letter| {
+        depth += i32::from(letter == '{') - i32::from(letter == '}');
+        letter == ',' && depth <= 0
+    });
+    let mut pattern = "";
     let with_pattern = |item| {
         let ttl = str::rsplit(item, '=').next().unwrap_or(item);
         if ttl.len() < item.len() {
@@ -110,7 +109,7 @@ pub(crate) fn ttls(text: &str) -> Result<List<String>, String> {
         }
         format!("{pattern}{ttl}")
     };
-    Ok(text.split(',').map(with_pattern).collect::<Vec<_>>().into())
+    Ok(items.map(with_pattern).collect::<Vec<_>>().into())
 }
 
 pub(crate) fn counts(most: u64, text: &str) -> Result<List<String>, String> {

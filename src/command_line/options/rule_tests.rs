@@ -198,6 +198,8 @@ impl Case<'_> {
         } else if !is_like(self.printed(&second.text), &second.variants) {
             broken.push("an option means the same as its setting in a file");
         }
+        // The target of this file has a size, which would also win over the size that a simulation starts with.
+        sets.retain(|set| !(set.contains("maxmemory:") && self.start[0] == "simulate"));
         if !sets.is_empty() && !is_like(self.with(Some(self.values[0]), &sets), &second.variants) {
             broken.push("--set wins over an option");
         }
@@ -249,12 +251,16 @@ fn starts(subcommand: &str, setting: Setting, folder: &Path) -> Vec<Vec<String>>
         "bench" => vec![
             "--target=embedded -r 500".to_owned(),
             "--target=embedded -t set,get".to_owned(),
+            "--target=embedded --set=keys.type=hash".to_owned(),
         ],
         "plan" | "fit" => files.filter(|file| file.ends_with(".yaml")).collect(),
         _ => files.collect(),
     };
     if ["simulate", "plan"].contains(&subcommand) && setting != Setting::Keys {
         sources.push("--keys=500".to_owned());
+    }
+    if setting == Setting::Type {
+        sources.retain(|source| !source.contains("keys.type"));
     }
     // Without a size, a simulation would compare its own.
     let size = if subcommand == "simulate" && setting != Setting::Capacity {

@@ -192,13 +192,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     planned.answer.files = written.paths();
     let (answer, details) = (planned.answer, planned.details);
     let report = report::sections::describe(&answer, &details, &[]);
-    let output = Output {
-        json: &DetailedAnswer { answer, details },
-        document: &report,
-        written,
-        exit: Exit::Done,
-    };
-    publish(arguments.format, output)
+    let json = &DetailedAnswer { answer, details };
+    publish(arguments.format, Output::done(json, &report, written))
 }
 
 fn planned_figures(
@@ -269,15 +264,7 @@ fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> any
         arguments.png.wanted(),
     );
     let written = Written::new(folder, files).and(|| sale::put_aside(folder).map(|()| Vec::new()));
-    publish(
-        arguments.format,
-        Output {
-            json: plan,
-            document,
-            written,
-            exit: Exit::Done,
-        },
-    )
+    publish(arguments.format, Output::done(plan, document, written))
 }
 
 /// Writes the page that shows why there is no order. The reason is more important than a page that cannot be written.

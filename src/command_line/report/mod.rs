@@ -188,13 +188,10 @@ fn publish_page(
         &key_patterns::name(&arguments.recording),
     );
     let files = report::key_patterns::write(report, plots, &folder, arguments.output.png.wanted());
-    let output = Output {
-        json: figures,
-        document: report,
-        written: Written::new(&folder, files),
-        exit: Exit::Done,
-    };
-    publish(arguments.output.format, output)
+    publish(
+        arguments.output.format,
+        Output::done(figures, report, Written::new(&folder, files)),
+    )
 }
 
 fn folder_of(recording: &Path) -> PathBuf {

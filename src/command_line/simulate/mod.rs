@@ -670,12 +670,6 @@ impl Arguments {
         }
         if self.replaces_compared_sizes() {
             changes.compare_no(Dimension::CAPACITY);
-            // The size that is replaced must not fail the check of a cluster.
-            if self.options.has(Setting::Masters) {
-                changes
-                    .edits
-                    .push(Edit::at("--capacity", Dimension::CAPACITY, "as_configured"));
-            }
         }
         let resolved = source.resolve(&changes)?;
         outside_files::check_traces(&resolved.plan, self.trace.traces())?;

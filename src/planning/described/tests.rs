@@ -267,7 +267,7 @@ fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
 fn a_policy_that_nobody_has_stated_is_named_as_an_assumption() {
     let warnings = |setting: &str, option: Option<&str>| {
         let yaml = format!(
-            "capacity: 8mb\nkeys: 2000\nphases: [ read: {{ on_miss: set, rate: 100/s, for: 1m }} ]\n{setting}"
+            "target: {{ embedded: {{ maxmemory: 8mb }} }}\nkeys: 2000\nphases: [ read: {{ on_miss: set, rate: 100/s, for: 1m }} ]\n{setting}"
         );
         let stated = Stated {
             server: None,
@@ -290,7 +290,7 @@ fn a_policy_that_nobody_has_stated_is_named_as_an_assumption() {
 
 #[test]
 fn a_limit_without_a_policy_evicts_nothing() {
-    let yaml = "capacity: 8mb\nkeys: 2000\nphases: [ read: { name: a, on_miss: set, rate: 100/s, for: 1m }, \
+    let yaml = "target: { embedded: { maxmemory: 8mb } }\nkeys: 2000\nphases: [ read: { name: a, on_miss: set, rate: 100/s, for: 1m }, \
                 read: { name: b, on_miss: set, rate: 200/s, for: 1m } ]";
     let loaded = loaded(cachebench_workload::parse(yaml).unwrap(), Given::default());
 

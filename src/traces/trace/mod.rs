@@ -12,7 +12,6 @@ mod csv;
 mod csv_layout;
 mod decompress;
 mod drawn_table;
-#[allow(dead_code)]
 mod exchange;
 mod fault;
 pub mod json_line;
@@ -300,7 +299,6 @@ impl Trace {
     }
 
     /// After the last request, returns the exit code of the command that `cachebench record` has run.
-    #[allow(dead_code)]
     pub(crate) fn exit_code(&self) -> Option<i32> {
         match &self.records {
             Records::Recorded(records) => records.exit_code(),

@@ -1,5 +1,6 @@
 //! The server that receives the load, with its clock, its directives and its memory limit.
 
+use std::borrow::Cow;
 use std::path::PathBuf;
 
 use super::endpoint::{endpoint, inherit};
@@ -457,7 +458,14 @@ pub(super) fn check_cluster(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
         );
     }
     if plan.has_hash_slots() {
-        cluster_conflicts(plan).iter().for_each(|one| report(one));
+        // A simulation counts keys itself, and changes no server.
+        let mut checked = Cow::Borrowed(plan);
+        if cx.is_simulated {
+            checked.to_mut().capacity = plan::Capacity::AsConfigured;
+        }
+        cluster_conflicts(&checked)
+            .iter()
+            .for_each(|conflict| report(conflict));
     }
     if let Servers::Sharded(_) = plan.deployment().servers {
         super::transactions::slot_conflict(plan)

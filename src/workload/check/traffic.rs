@@ -211,7 +211,7 @@ impl Described {
         let spaces = || plan.keys.spaces.iter().zip(&self.traffic.spaces);
         let conflicts = [
             (
-                matches!(plan.capacity, Capacity::Keys(_)),
+                matches!(plan.capacity, Capacity::Keys(_)) && !cx.is_simulated,
                 "the keys of a `traffic` phase differ in type and size, so `capacity` cannot count them; write it in bytes, as in \
                  capacity: { bytes: 64mb }",
             ),

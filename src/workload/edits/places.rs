@@ -50,12 +50,19 @@ pub(super) fn write(
     if edit.setting == Setting::Masters {
         make_cluster(span, tree, is_simulated)?;
     }
+    let is_compared = nodes.len() > 1 || stays_compared(edit.setting, &name, tree);
+    // `compare` alone gives these settings their place.
+    let is_placed = is_compared
+        && matches!(
+            edit.setting,
+            Setting::Policy | Setting::MemoryLike | Setting::Targets
+        );
     if let Some(first) = nodes.first()
-        && edit.setting != Setting::Targets
+        && !is_placed
     {
         write_one(edit.setting, &name, first, tree)?;
     }
-    if nodes.len() == 1 && !stays_compared(edit.setting, &name, tree) {
+    if !is_compared {
         return Ok(());
     }
     let content = match edit.setting {
@@ -118,7 +125,9 @@ fn name_in_compare(
         Setting::Writes if is_one_traffic => return of_keys("operations"),
         Setting::Writes => OPERATIONS,
         // A simulation also warms up at this rate, which costs it no time.
-        Setting::Rate if is_one_traffic && is_simulated && has_rate_of_keys(tree) => {
+        Setting::Rate
+            if is_one_traffic && (is_simulated || lacks_rate(tree)) && has_rate_of_keys(tree) =>
+        {
             return of_keys(Dimension::RATE);
         }
         Setting::Rate => Dimension::RATE,
@@ -482,6 +491,10 @@ fn each_space(tree: &mut Node) -> impl Iterator<Item = &mut Node> {
         _ => &mut [],
     };
     entries.iter_mut().take(count).map(|(_, space)| space)
+}
+
+fn lacks_rate(tree: &mut Node) -> bool {
+    each_space(tree).all(|space| field(space, Dimension::RATE).is_none())
 }
 
 /// Whether the `rate` of the only key space decides how many requests are sent.

@@ -171,7 +171,7 @@ fn a_full_cache_refuses_before_the_clients_connect() {
     let (place, server) = (Place::with(""), &shared.nodes[0]);
     let bench = |options: &str| format!("bench {} -n 500 -q {options}", shared.url());
     for (options, words) in [
-        ("-t get -c 200", "fewer clients (at most"),
+        ("-c 200 GET key:__rand_int__", "fewer clients (at most"),
         ("-t incr -c 1", "no free memory"),
     ] {
         shared.leave_free(|_| 300 << 10);
@@ -180,14 +180,14 @@ fn a_full_cache_refuses_before_the_clients_connect() {
         shared.assert_untouched(options);
     }
     shared.leave_free(|_| 0);
-    place.must_end(0, &bench("-t get -c 4"));
+    place.must_end(0, &bench("-c 4 GET key:__rand_int__"));
 
     // A cache that has evicted before counts as full, although some memory is free.
     shared.leave_free(|_| MIB);
     let evicted = server.info("evicted_keys");
     assert!(evicted > 0);
     place
-        .must_end(2, &bench("-t get -c 900"))
+        .must_end(2, &bench("-c 900 GET key:__rand_int__"))
         .must_be(2, &["fewer clients"]);
     assert_eq!(server.info("evicted_keys"), evicted);
 }

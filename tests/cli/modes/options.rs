@@ -62,13 +62,6 @@ fn a_value_that_compare_leaves_is_taken() {
 fn an_option_for_another_kind_of_input_is_named_in_a_warning() {
     let place = Place::with(WORKLOAD);
     fs::write(place.folder().join("trace.txt"), "1\n2\n1\n").unwrap();
-    let longer = WORKLOAD.replace("rate:", "count: 1k, rate:");
-    fs::write(place.folder().join("longer.yaml"), longer).unwrap();
-    fs::write(
-        place.folder().join("nodes.csv"),
-        "name,memory,price,requests\nsmall,1gb,50,9000\n",
-    )
-    .unwrap();
     fs::copy(
         "tests/fixtures/22f2b95/server/dump.rdb",
         place.folder().join("dump.rdb"),
@@ -80,10 +73,6 @@ fn an_option_for_another_kind_of_input_is_named_in_a_warning() {
         (
             "simulate workload.yaml --capacity 5",
             "--memory-like redis-7.0",
-        ),
-        (
-            "plan longer.yaml --traffic 2x --nodes nodes.csv",
-            "--node-rate 1k/s",
         ),
         ("capture dump.rdb", "--for 1s"),
         ("capture dump.rdb", "--monitor"),

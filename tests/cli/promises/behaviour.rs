@@ -48,13 +48,10 @@ fn the_listed_lines_end_with_their_exit_codes_and_print_json() {
 }
 
 #[test]
-fn a_tolerance_without_a_baseline_leaves_the_verdict_to_the_objectives_as_in_95d91fe() {
+fn an_old_baseline_with_a_trace_is_measured_again_from_another_folder() {
     let folder = tempfile::tempdir().unwrap();
-    let ending = run(
-        "gate small.yaml --tolerance hit_ratio=1% --out OUT",
-        folder.path(),
-    );
-    ending.must_be(0, &["--tolerance is ignored"]);
+    let line = "gate gated/templates.yaml --baseline ../c8d3646e/baselines/templates.json --strict --out OUT";
+    run(line, folder.path()).must_be(0, &[]);
 }
 
 #[test]

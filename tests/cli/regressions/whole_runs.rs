@@ -49,7 +49,7 @@ fn hits_and_survivors_are_those_of_the_workload_whichever_phase_is_timed() {
 
 /// With room for all keys there are no evictions, so with less room they change far more than the hit ratio.
 const WARMED: &str = "
-target: { embedded: { maxmemory-policy: allkeys-lru, maxmemory: 10mb } }
+target: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, maxmemory: 10mb } }
 keys: { count: 60 }
 values: { fixed: 10kb }
 phases:
@@ -220,13 +220,13 @@ fn a_workload_that_the_time_limit_cuts_short_does_not_pass() {
 }
 
 #[test]
-fn a_tolerance_for_a_metric_that_is_not_judged_gets_a_warning() {
+fn a_tolerance_for_a_metric_that_is_not_judged_is_refused() {
     let line = format!(
         "gate workload.yaml --baseline embedded --candidate embedded {SHORT} --tolerance p99=1ms"
     );
     Place::with(FLOODED)
-        .must_end(0, &line)
-        .must_be(0, &["--tolerance p99=1ms is ignored"]);
+        .must_end(2, &line)
+        .must_be(2, &["add --metric p99"]);
 }
 
 const MEMORY: &str =

@@ -335,18 +335,16 @@ fn objectives_for_a_trace_need_no_baseline() {
 }
 
 #[test]
-fn a_gate_warns_if_it_judges_a_replay_instead_of_the_trace() {
+fn a_gate_replays_a_trace_only_if_an_option_or_a_metric_needs_a_run() {
     let place = place(&suite(), "");
-    let warning =
-        "apply to a replay on an empty server; to check what was recorded, add --baseline main.log";
-    for (more, warns) in [
-        ("", true),
-        ("--baseline main.log", false),
-        ("--objective round_trips<=160", false),
+    for (more, is_replayed) in [
+        ("", false),
+        ("--target embedded", true),
+        ("--objective p99<1h", true),
     ] {
         let line = format!("gate main.log --objective misses<=160 {more}");
-        let said = place.must_end(0, &line).stderr;
-        assert_eq!(said.contains(warning), warns, "{line}: {said}");
+        let said = place.must_end(0, &line).stdout;
+        assert_eq!(said.contains("replay: "), is_replayed, "{line}: {said}");
     }
 }
 
