@@ -84,6 +84,11 @@ fn complete(plan: &Plan, index: usize, cache: CacheSetting) -> Complete {
         .map(|(name, value)| Directive { name, value })
         .collect();
     plan.capacity = Capacity::AsConfigured;
+    // A run of a trace generates keys only to find the `maxmemory` for a capacity in keys.
+    if plan.has_trace() {
+        plan.keys.count = 0;
+        plan.loads_mut().for_each(|load| load.keys = 0..0);
+    }
     plan.name.clear();
     plan.warnings.clear();
     plan.ignored_settings.clear();
