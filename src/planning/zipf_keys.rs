@@ -61,6 +61,15 @@ pub fn describe<E: From<BadInput>>(
         .edits
         .extend(defaults.map(|(option, setting, value)| Edit::default(option, setting, value)));
     let mut resolved = resolve(changes)?;
+    // Only the directive tells Redis 8.2 from 8.8, whose collections are smaller.
+    let server = ServerVersion::USUAL.name();
+    let plan = &resolved.plan;
+    if plan.target.is_embedded() && plan.all_directives().all(|own| own.name != MEMORY_LIKE) {
+        changes
+            .edits
+            .push(Edit::default("--memory-like", Setting::MemoryLike, server));
+        resolved = resolve(changes)?;
+    }
     let mut assumptions = Vec::new();
     match today.hit_ratio {
         Some(hit_ratio) if resolved.has_default(Setting::Zipf) => {
@@ -88,12 +97,8 @@ pub fn describe<E: From<BadInput>>(
     let mut used: Vec<String> = used
         .map(|(option, _, value)| format!("{option} {value}"))
         .collect();
-    let plan = &resolved.plan;
-    let names_server = plan
-        .all_directives()
-        .any(|directive| directive.name == MEMORY_LIKE);
-    if plan.target.is_embedded() && !names_server {
-        used.push(format!("--memory-like {}", ServerVersion::USUAL.name()));
+    if resolved.has_default(Setting::MemoryLike) {
+        used.push(format!("--memory-like {server}"));
     }
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
     if !has_key_size {

@@ -2,6 +2,7 @@
 //!
 //! An option gets every pair of [`VALUES`] that `run` accepts for it, so a new row needs no entry here.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -53,6 +54,11 @@ const FILES: [(&str, &str); 5] = [
         "1799020800.1 [0 127.0.0.1:5] \"GET\" \"a:1\"\n1799020800.2 [0 127.0.0.1:5] \"SET\" \"a:1\" \"v\" \"EX\" \"60\"\n",
     ),
 ];
+
+thread_local! {
+    /// Building it takes longer than resolving a line.
+    static PROGRAM: RefCell<clap::Command> = RefCell::new(Arguments::command());
+}
 
 /// All that decides the figures of one variant.
 type Complete = (Plan, CacheSetting, Option<ServerMemory>);
@@ -112,7 +118,7 @@ fn resolve(words: &[String]) -> anyhow::Result<Outcome> {
     let line = ["cachebench"]
         .into_iter()
         .chain(words.iter().map(String::as_str));
-    let matches = Arguments::command().try_get_matches_from(line)?;
+    let matches = PROGRAM.with_borrow_mut(|program| program.try_get_matches_from_mut(line))?;
     let (subcommand, matches) = matches.subcommand().unwrap();
     let mut simulated = None;
     let resolved: Resolved = match subcommand {
