@@ -102,13 +102,14 @@ pub fn describe<E: From<BadInput>>(
     }
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
     if !has_key_size {
-        let keys = &resolved.plan.keys;
-        let bytes = KeyNames::new(keys).length(keys.count - 1);
-        assumptions.push(format!(
-            "Key names have up to {bytes} bytes (`--key-size`)."
-        ));
+        assumptions.push(about_key_names(&resolved.plan));
     }
     Ok((resolved, assumptions))
+}
+
+fn about_key_names(plan: &Plan) -> String {
+    let bytes = KeyNames::new(&plan.keys).length(plan.keys.count - 1);
+    format!("Key names have up to {bytes} bytes (`--key-size`).")
 }
 
 fn given_twice(option: &str, setting: &str) -> BadInput {
