@@ -101,7 +101,7 @@ impl PatternRules {
             .any(|(.., statement)| matches!(statement, Statement::Ttl(_)))
     }
 
-    /// Whether an option names keys without a wildcard, and so may mean the name of a key space.
+    /// Whether a pattern has no wildcard, as in `--keep session`. It may then be the name of a key space.
     pub(crate) fn has_names(&self) -> bool {
         self.0
             .iter()

@@ -537,7 +537,7 @@ expect:
         assert!(
             settings
                 .iter()
-                .all(|one| one.policy.name() == "allkeys-lru")
+                .all(|setting| setting.policy.name() == "allkeys-lru")
         );
     }
 

@@ -153,7 +153,7 @@ pub(super) fn has_patterns(ttl: &Node) -> bool {
     first.is_some_and(|(_, value)| value.entries().is_empty())
 }
 
-/// The `ttl` of a replay. The pattern `*` is the last one.
+/// The TTLs of a replay by key pattern. The first pattern that matches a key counts, so `*` comes last.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReplayTtls(pub(super) Vec<NewTtl>);
 

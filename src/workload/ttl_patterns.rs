@@ -37,7 +37,7 @@ pub fn combined(given: &[String]) -> Vec<String> {
     maps.iter().map(braced).collect()
 }
 
-/// Like [`paths::set`], which does not know a path such as `keys.page:*.ttl`.
+/// Like [`paths::set`], but the path may also have a key pattern in place of a key space, as in `keys.page:*.ttl`.
 pub(crate) fn set(tree: &mut Node, path: &str, value: Node, span: Span) -> Result<(), String> {
     match in_path(path) {
         Some(pattern) => write_pattern(pattern, &value, tree),

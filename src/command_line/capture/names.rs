@@ -52,8 +52,8 @@ pub(super) fn learn<'a>(
     names
 }
 
-/// Puts these words into the log at `path`. What has gone into a stream keeps their hashes. After an error, the command
-/// fails at its end, so the caller can still save its sample.
+/// Replaces the hashes of the readable words in the log at `path` by those words. A log that went to a pipe keeps its hashes. After an
+/// error, the caller can still save the sample of keys, and `capture` then exits with 1.
 pub(super) fn restore(names: &StoredNames, path: &Path) -> anyhow::Result<()> {
     if names.words.is_empty() || files::is_stream(path) {
         return Ok(());

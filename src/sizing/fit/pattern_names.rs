@@ -39,7 +39,7 @@ pub(crate) fn options_for(
 ) -> String {
     let is_matched = |pattern: &&FittedPattern| {
         let mut wider = patterns.iter().filter(|one| chosen(one));
-        wider.any(|one| covers(&one.name, &pattern.name))
+        wider.any(|other| covers(&other.name, &pattern.name))
     };
     let mut named: Vec<&FittedPattern> = patterns.iter().filter(is_matched).collect();
     named.sort_by_key(|one| std::cmp::Reverse(one.name.len()));

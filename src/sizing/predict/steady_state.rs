@@ -288,7 +288,7 @@ impl Predictor {
         patterns.any(|pattern| pattern.options.new_ttl_s.is_some())
     }
 
-    /// Whether the server has measured this `traffic`, with the same TTLs and the same memory per key.
+    /// Whether the prediction is for what the captured server had: today's `traffic`, its TTLs and its memory per key.
     fn is_as_measured(&self, traffic: f64) -> bool {
         let mut patterns = self.fitted.patterns.iter();
         !self.has_new_ttls()

@@ -460,11 +460,11 @@ mod tests {
             ("survivors", |one| {
                 one.survival.as_mut().unwrap().present += 1;
             }),
-            ("server.evicted_keys", |one| {
-                one.samples.last_mut().unwrap().evicted_keys -= 1;
+            ("server.evicted_keys", |repetition| {
+                repetition.samples.last_mut().unwrap().evicted_keys -= 1;
             }),
-            ("bytes_per_key", |one| {
-                one.samples.last_mut().unwrap().used_memory_bytes -= 10_000;
+            ("bytes_per_key", |repetition| {
+                repetition.samples.last_mut().unwrap().used_memory_bytes -= 10_000;
             }),
         ];
         for (figure, improve) in changes {

@@ -18,7 +18,7 @@ use cachebench_model::plan::compared::Dimension;
 use places::COMPARE;
 use precedence::{latest_source, set_for, write_below};
 
-/// An edit with its values as a tree.
+/// An option or a `--set`, with its value parsed as YAML.
 struct Parsed<'a> {
     edit: &'a Edit,
     /// The position of its whole text.
@@ -32,7 +32,8 @@ pub fn overridden(option: &str) -> String {
 }
 
 impl Loader {
-    /// Writes the edits into `tree`, and returns the settings whose defaults are in effect.
+    /// Writes the options and each `--set` into the workload `tree`. Returns the settings that have got a default, such as those of
+    /// `--keys`, because the user has given no value.
     pub(crate) fn apply(&mut self, changes: &Changes, tree: &mut Node) -> Vec<Setting> {
         let written = tree.clone();
         let edits = self.parse_edits(&changes.edits);
