@@ -29,6 +29,18 @@ fn words(line: &str) -> Vec<String> {
     shlex::split(line).expect(line)
 }
 
+/// Adds `option` to a command line. A memory model takes the place of the one that the line had.
+fn with_option(line: &[String], option: &str) -> Vec<String> {
+    let option = words(option);
+    let mut line = line.to_vec();
+    if option[0] == "--memory-like"
+        && let Some(place) = line.iter().position(|word| *word == option[0])
+    {
+        line.drain(place..place + 2);
+    }
+    [line, option].concat()
+}
+
 #[test]
 fn an_advised_option_is_accepted_and_not_advised_again() {
     let place = Place::with(READS);
@@ -43,7 +55,7 @@ fn an_advised_option_is_accepted_and_not_advised_again() {
     .unwrap();
     for line in [
         "simulate workload.yaml --capacity 200kb,400kb --memory-like embedded",
-        "simulate workload.yaml --objective hit_ratio>=50%",
+        "simulate workload.yaml --objective hit_ratio>=50% --memory-like payload",
         "simulate keys.csv --capacity 20kb,40kb --memory-like payload",
         "simulate writes.yaml",
         "simulate --keys 10k --capacity 2mb",
@@ -55,7 +67,7 @@ fn an_advised_option_is_accepted_and_not_advised_again() {
         options.retain(|span| span.starts_with("--") && span.contains(' '));
         assert!(!options.is_empty(), "{line} has no advice to follow");
         for option in options {
-            let again = advice(&place, &[given.clone(), words(&option)].concat());
+            let again = advice(&place, &with_option(&given, &option));
             assert!(
                 !again.contains(&option),
                 "{line} {option} advises that again"

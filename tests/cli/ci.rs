@@ -275,6 +275,21 @@ fn the_action_gates_a_folder() {
 }
 
 #[test]
+fn the_action_accepts_a_baseline_of_the_last_release() {
+    let fixtures = Path::new("tests/fixtures");
+    let job = Job::new();
+    let baseline = job.folder.path().join("cachebench-baseline");
+    std::fs::create_dir(&baseline).unwrap();
+    let recording = fixtures.join("c8d3646e/folder/reads/recording.json");
+    std::fs::copy(recording, baseline.join("recording.json")).unwrap();
+    let workload = std::fs::read_to_string(fixtures.join("behaviour/folder/reads.yaml")).unwrap();
+    job.write_workload(&format!("name: reads\n{workload}"));
+    job.step("Gate", &[]).must_be(0, &[]);
+    job.step("Gate", &[("ARGUMENTS", "--capacity 20")])
+        .must_be(3, &[]);
+}
+
+#[test]
 fn the_action_gates_a_pull_request() {
     let job = Job::new();
     let run = |step: &str, arguments: &str| job.step(step, &[("ARGUMENTS", arguments)]);
