@@ -1,5 +1,6 @@
 //! `cachebench check`: validates workloads, and the traces that they replay, and prints their plans.
 
+use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -14,7 +15,6 @@ use super::source::file_kind::Input;
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::terminal;
-use cachebench_model::plan::Plan;
 use cachebench_runner::needs::Needs;
 use cachebench_support::input::BadInput;
 use cachebench_support::words::counted;
@@ -57,7 +57,7 @@ struct Finding {
     /// The path of the workload file.
     file: String,
     /// The plan, if the file is valid.
-    plan: Option<Plan>,
+    plan: Option<Experiment>,
     /// The memory and the disk space that a run needs, if the file is valid.
     needs: Option<Needs>,
     /// All errors in the file; empty if it is valid or skipped.
@@ -156,27 +156,31 @@ fn summary(findings: &[Finding]) -> String {
 }
 
 /// The plan of a valid workload, suggestions for improving the workload, and how its traces are read.
-type Checked = (Plan, Vec<String>, Vec<TraceSummary>);
+type Checked = (Experiment, Vec<String>, Vec<TraceSummary>);
 
-fn with_traces(mut plan: Plan, traces: &Traces) -> anyhow::Result<Checked> {
-    plan.try_change_all(cachebench_runner::own_data::describe_value_files)
+fn with_traces(mut experiment: Experiment, traces: &Traces) -> anyhow::Result<Checked> {
+    experiment
+        .change_loads(cachebench_runner::own_data::describe_value_files)
         .map_err(BadInput)?;
-    let look = look(&plan, traces).map_err(BadInput)?;
-    let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(runs::REPORTS_FOLDER));
-    let flushes: BTreeSet<_> = plan
-        .own_plans()
-        .iter()
+    let look = look(&experiment, traces).map_err(BadInput)?;
+    let too_large = resources::warnings(
+        &experiment,
+        &Needs::of(&experiment),
+        Path::new(runs::REPORTS_FOLDER),
+    );
+    let flushes: BTreeSet<_> = experiment
+        .plans()
         .filter_map(|own| flush::warning(own, |_| None))
         .collect();
     let advice = flushes
         .into_iter()
-        .chain(warnings(&plan))
-        .chain(cachebench_targets::missing_policies(&plan))
+        .chain(warnings(&experiment))
+        .chain(cachebench_targets::missing_policies(&experiment))
         .chain(look.remarks)
         .chain(too_large)
         .collect();
-    let traces = summaries(&plan, traces).map_err(BadInput)?;
-    Ok((plan, advice, traces))
+    let traces = summaries(experiment.first(), traces).map_err(BadInput)?;
+    Ok((experiment, advice, traces))
 }
 
 fn print_result(
@@ -185,11 +189,16 @@ fn print_result(
     is_trace: bool,
 ) -> anyhow::Result<()> {
     match loaded {
-        Ok((plan, advice, traces)) => {
+        Ok((experiment, advice, traces)) => {
             let gap = if index == 0 { "" } else { "\n" };
-            let plan = (!is_trace)
-                .then(|| [describe(plan), resources::describe(plan, &Needs::of(plan))].join("\n"));
-            let parts = plan
+            let description = (!is_trace).then(|| {
+                [
+                    describe(experiment),
+                    resources::describe(experiment.first(), &Needs::of(experiment)),
+                ]
+                .join("\n")
+            });
+            let parts = description
                 .into_iter()
                 .chain(traces.iter().map(ToString::to_string));
             terminal::result(&format!("{gap}{}", parts.collect::<Vec<_>>().join("\n\n")))?;
@@ -202,9 +211,9 @@ fn print_result(
 
 fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
     let skipped = loaded.as_ref().err().and_then(reason_to_skip);
-    let (plan, advice, traces, problems) = match loaded {
+    let (experiment, advice, traces, problems) = match loaded {
         Err(_) if skipped.is_some() => Default::default(),
-        Ok((plan, advice, traces)) => (Some(plan.masked()), advice, traces, Vec::new()),
+        Ok((experiment, advice, traces)) => (Some(experiment.masked()), advice, traces, Vec::new()),
         Err(error) => (
             None,
             Vec::new(),
@@ -218,8 +227,8 @@ fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
     Finding {
         file: file.display().to_string(),
         advice,
-        needs: plan.as_ref().map(Needs::of),
-        plan,
+        needs: experiment.as_ref().map(Needs::of),
+        plan: experiment,
         traces,
         problems,
         skipped,

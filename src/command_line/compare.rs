@@ -120,7 +120,7 @@ fn require_comparable(
         // Speed on the virtual clock is not compared.
         let compares_speed = ![first, other]
             .iter()
-            .any(|run| run.plan.target.has_virtual_clock());
+            .any(|run| run.first_plan().target.has_virtual_clock());
         let mut found = obstacles(first, other, compares_speed);
         found.retain(|one| !allowed.iter().any(|allowed| allowed.admits(one.aspect)));
         if !found.is_empty() {

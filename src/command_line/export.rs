@@ -65,7 +65,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         }
     }
     if metrics.is_empty() {
-        metrics = export::usual(&recording.plan);
+        metrics = export::usual(recording.first_plan());
     }
     let all = export::values(&recording, &metrics).into_iter();
     let (values, never): (Vec<_>, Vec<_>) = all.partition(export::Exported::is_finite);
@@ -87,7 +87,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 /// Parses a metric that the recording must have. The service would take a change of a metric with another direction than `better`
 /// the wrong way.
 fn asked(text: &str, recording: &Recording, better: Option<Better>) -> anyhow::Result<AnyMetric> {
-    let metric = objectives::any_metric("--metric", text, &recording.plan)?;
+    let metric = objectives::any_metric("--metric", text, recording.first_plan())?;
     let message = match metric.definition().better {
         _ if export::values(recording, &[metric]).is_empty() => {
             format!("the results have no value for `{text}`; leave it out")

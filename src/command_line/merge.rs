@@ -163,8 +163,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     }
     whole.merged = merged;
     whole.sum_up_warnings();
-    whole.expectations = expectations::verdicts(&whole.plan, &whole.variants);
-    let folder = runs::folder(arguments.out.as_deref(), &whole.plan.name);
+    whole.expectations = expectations::verdicts(&whole.experiment, &whole.variants);
+    let folder = runs::folder(arguments.out.as_deref(), &whole.first_plan().name);
     let common = provenances.into_iter().reduce(|all, one| all.common(&one));
     let saved = runs::save_all(
         &whole,
@@ -214,7 +214,7 @@ fn check(first: &str, whole: &Recording, name: &str, other: &Recording) -> Resul
         let variants = recording.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()
     };
-    let workload = plan_differences(&whole.plan, &other.plan);
+    let workload = plan_differences(&whole.experiment, &other.experiment);
     let mut workload = workload
         .iter()
         .filter(|one| matches!(one.aspect, Aspect::Workload | Aspect::Client));
@@ -254,7 +254,7 @@ fn other_server_in(first: &Recording, other: &Recording) -> Option<String> {
     let (one, another) = (&first.server, &other.server);
     let is_same = match (&one.run_id, &another.run_id) {
         // Every run has started a server of its own.
-        _ if !first.plan.target.is_external() => false,
+        _ if !first.first_plan().target.is_external() => false,
         (id, other_id) if id.is_empty() || other_id.is_empty() => one.target == another.target,
         (id, other_id) => id == other_id,
     };
@@ -375,7 +375,9 @@ mod tests {
         let run = |target: &str, run_id: &str| {
             let mut recording = fixture::zipf_read();
             let address = Address::Unix("/run/redis.sock".into());
-            recording.plan.target = Target::Endpoint(Endpoint::at(address));
+            for own in recording.experiment.plans_mut() {
+                own.target = Target::Endpoint(Endpoint::at(address.clone()));
+            }
             target.clone_into(&mut recording.server.target);
             run_id.clone_into(&mut recording.server.run_id);
             recording

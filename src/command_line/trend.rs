@@ -64,7 +64,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         return Err(BadInput(message).into());
     };
     let question = Question {
-        metric: objectives::any_metric("--metric", &arguments.metric[0], &newest.plan)?,
+        metric: objectives::any_metric("--metric", &arguments.metric[0], newest.first_plan())?,
         text: &arguments.metric[0],
         variant: variant(arguments.variant.first().map(String::as_str), newest)?,
     };

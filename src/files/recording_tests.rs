@@ -176,7 +176,10 @@ fn on_miss_of_the_first_release_lets_set_follow_a_miss() {
     assert!(recording.warnings.is_empty());
     // Only the second of these phases has a `set` of its own.
     for (phase, share) in [(1, 0.0), (3, 0.2)] {
-        let operations = &recording.plan.phases[phase].load().unwrap().operations;
+        let operations = &recording.first_plan().phases[phase]
+            .load()
+            .unwrap()
+            .operations;
         let follow = operations[0].follow.unwrap();
         assert_eq!(follow.when, FollowUpCondition::Miss);
         assert_eq!(operations[follow.operation].name, "set");

@@ -272,7 +272,7 @@ mod tests {
         );
         let yaml = format!("keys: 9\nphases: [ {phase} ]");
         let plan = cachebench_workload::parse(&yaml).unwrap();
-        Meaning::of(plan.operations().next().unwrap()).map(|meaning| meaning.ttl)
+        Meaning::of(plan.first().operations().next().unwrap()).map(|meaning| meaning.ttl)
     }
 
     #[test]

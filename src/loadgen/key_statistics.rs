@@ -172,9 +172,9 @@ mod tests {
     fn keys_are_counted_alike_with_and_without_their_order() {
         let workload = "keys: 500\nphases: [read: { keys: zipfian, clients: 2, count: 1000 }]";
         let plan = cachebench_workload::parse(workload).unwrap();
-        let traffic = PhaseTraffic::of(&plan, plan.loads().last().unwrap(), 0, 0, 2);
+        let traffic = PhaseTraffic::of(plan.first(), plan.first().loads().last().unwrap(), 0, 0, 2);
         let [in_order, in_batches] = [Some(10), None].map(|room| {
-            RequestAnalysis::new(room, plan.keys.count)
+            RequestAnalysis::new(room, plan.first().keys.count)
                 .regenerated(&traffic, &[700, 300])
                 .unwrap()
         });

@@ -127,7 +127,11 @@ mod tests {
         let plan = cachebench_workload::parse(&yaml).unwrap();
         let node = |port| Peer::announced("127.0.0.1", port);
         let map = Map::new(&[(0..=9, node(1)), (10..=16_383, node(2))]).unwrap();
-        let mut queues = Queues::new(&Arc::new(Shards::of(&map)), plan.loads().next().unwrap(), 2);
+        let mut queues = Queues::new(
+            &Arc::new(Shards::of(&map)),
+            plan.first().loads().next().unwrap(),
+            2,
+        );
         let destination = Destination {
             slot: Some(10),
             reads: true,

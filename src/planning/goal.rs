@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use crate::steady::is_about_a_change;
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Load, Phase, Plan};
 use cachebench_support::input::BadInput;
 use cachebench_workload::{Edit, Setting};
@@ -141,7 +141,7 @@ mod tests {
         let plan =
             parse("keys: { pages: { count: 9 }, carts: { count: 9 } }\nphases: [ save ]").unwrap();
         let names = [Some("carts"), Some("cart"), None]
-            .map(|space| ttl_setting(&plan, space).ok().map(|(name, _)| name));
+            .map(|space| ttl_setting(plan.first(), space).ok().map(|(name, _)| name));
         assert_eq!(names, [Some("keys.carts.ttl".to_owned()), None, None]);
     }
 
@@ -149,7 +149,9 @@ mod tests {
     fn a_limit_is_for_the_mean_unless_there_is_a_flood_and_needs_a_rate() {
         let objective = |phases: &str| {
             database_objective(
-                &parse(&format!("keys: 9\nphases: [ {phases} ]")).unwrap(),
+                parse(&format!("keys: 9\nphases: [ {phases} ]"))
+                    .unwrap()
+                    .first(),
                 50.0,
             )
             .ok()

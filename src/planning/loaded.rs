@@ -4,6 +4,8 @@ use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
 use super::{contents, described, figures, log, sizes};
 use crate::workload_writer::{collections, names::words};
+use cachebench_model::plan::Dimension;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::ServerVersion;
@@ -62,27 +64,27 @@ pub struct Loaded {
     pub server: ServerVersion,
     rules: PatternRules,
     /// The requests of a workload or a trace.
-    pub requests: Option<Plan>,
+    pub requests: Option<Experiment>,
     /// For the table by key pattern.
     pub sampled_sizes: Option<SampledSizes>,
 }
 
 impl Loaded {
-    /// Reads the requests of a `plan`, and sorts all keys into patterns. Also returns warnings for the user.
+    /// Reads the requests of a workload or a trace, and sorts all keys into patterns. Also returns warnings for the user.
     pub fn read(
         sampled: Sampled,
         traces: &Traces,
-        plan: Option<Plan>,
+        requests: Option<Experiment>,
         stated: Stated,
     ) -> Result<(Self, Vec<String>), BadInput> {
         let sized = sampled.capture.as_ref().or(stated.sizes.as_ref());
-        let of_workload = |name| plan.as_ref().and_then(|plan| common_directive(plan, name));
+        let of_workload = |name| common_directive(requests.as_ref()?, name);
         let server = stated
             .server
             .or(sized.and_then(Capture::server))
             .or(of_workload(MEMORY_LIKE).and_then(ServerVersion::named))
             .unwrap_or(ServerVersion::USUAL);
-        let limits = plan
+        let limits = requests
             .as_ref()
             .filter(|_| sampled.capture.is_none())
             .map(Limits::of)
@@ -102,16 +104,25 @@ impl Loaded {
             given: stated.given,
             server,
             rules: stated.rules,
-            requests: plan.clone(),
+            requests: requests.clone(),
         };
         // This comes first, because `describe` fills in the hit ratio of a sample.
         let hit_ratio_warning = loaded.hit_ratio_warning();
-        let patterns = match plan {
-            Some(plan) if plan.loads().all(|load| load.recorded.is_none()) => {
-                loaded.describe(&plan)?
+        let patterns = match requests {
+            Some(experiment) if !experiment.first().has_trace() => {
+                loaded.describe(experiment.first())?
             }
             _ => loaded.read_log(traces)?,
         };
+        if let Some(experiment) = &loaded.requests
+            && [Dimension::RATE, Dimension::VALUES, Dimension::TTL]
+                .iter()
+                .any(|name| experiment.varies(name))
+        {
+            let text = "In the workload, `compare` with `rate`, `values` or `ttl` counts only with its first variant; write today's \
+                        values, and remove them from `compare`.";
+            loaded.sampled.notes.push(text.to_owned());
+        }
         let policy_warning = loaded.default_policy_warning(&limits);
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
         let mut warnings = loaded.rules.check(&patterns)?;
@@ -179,8 +190,10 @@ impl Loaded {
         }
         let notes = &mut self.sampled.notes;
         notes.extend((!converted.has_rate).then(|| ASSUMED_RATE.to_owned()));
-        let replies =
-            common_maxmemory(plan).and_then(|bytes| converted.buffered_replies(plan, bytes));
+        let limits = self.requests.as_ref().map(Limits::of).unwrap_or_default();
+        let replies = limits
+            .maxmemory_bytes
+            .and_then(|bytes| converted.buffered_replies(plan, bytes));
         self.caveats
             .extend(replies.map(|text| format!("For today's server, {text}.")));
         notes.extend(estimates(plan).chain(converted.notes));
@@ -214,16 +227,15 @@ impl Loaded {
         let sampled = &mut self.sampled;
 
         let is_live = sampled.capture.is_some() && !sampled.is_dump;
-        let source = self
-            .requests
-            .as_ref()
+        let plan = self.requests.as_ref().map(Experiment::first);
+        let source = plan
             .map(|plan| log::Source::open(plan, traces, self.server, is_live))
             .transpose()?;
         let names = source
             .as_ref()
             .map_or(Vec::new(), |source| source.names.clone());
         // Other replays are simulated, which gives them their TTLs.
-        if let Some((log, _)) = self.requests.as_ref().and_then(log::commands) {
+        if let Some((log, _)) = plan.and_then(log::commands) {
             self.rules.add_ttls_of(log);
         }
         if self.rules.has_names() {
@@ -235,7 +247,7 @@ impl Loaded {
             self.rules.resolve_names(&known);
         }
         let groups = Groups::new(&self.rules, sampled.capture.as_mut(), &names);
-        if let Some((plan, source)) = self.requests.as_ref().zip(source) {
+        if let Some((plan, source)) = plan.zip(source) {
             let hit_ratio = hit_ratio(&self.given, sampled);
             let (read, notes) = log::read(
                 source,
@@ -404,13 +416,20 @@ struct Limits {
 }
 
 impl Limits {
-    fn of(plan: &Plan) -> Self {
-        let maxmemory_bytes = common_maxmemory(plan);
-        // A server with a limit has a policy, even if the workload names none.
-        let has_default = maxmemory_bytes.is_some() && !plan.is_on_memcached();
-        let policies = plan.variants.iter().map(|variant| {
-            directive(plan, variant, POLICY)
-                .or(has_default.then(|| eviction::policy(plan, variant)))
+    fn of(experiment: &Experiment) -> Self {
+        let maxmemory_bytes =
+            common(
+                experiment
+                    .plans()
+                    .map(|plan| match eviction::total_limit(plan) {
+                        Ok(Capacity::Bytes(bytes)) => Some(bytes),
+                        _ => None,
+                    }),
+            );
+        let policies = experiment.plans().map(|plan| {
+            // A server with a limit has a policy, even if the workload names none.
+            let has_default = maxmemory_bytes.is_some() && !plan.is_on_memcached();
+            directive(plan, POLICY).or(has_default.then(|| eviction::policy(plan)))
         });
         Self {
             maxmemory_bytes,
@@ -420,23 +439,8 @@ impl Limits {
 }
 
 /// The value of a directive that all variants of a workload have.
-fn common_directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
-    let values = plan
-        .variants
-        .iter()
-        .map(|variant| directive(plan, variant, name));
-    common(values)
-}
-
-/// The memory limit of a workload, if it is in bytes and all variants have the same.
-fn common_maxmemory(plan: &Plan) -> Option<u64> {
-    let variants = plan.variants.iter().enumerate();
-    common(variants.map(|(index, variant)| {
-        match eviction::total_limit(plan.of_variant(index), variant) {
-            Ok(Capacity::Bytes(bytes)) => Some(bytes),
-            _ => None,
-        }
-    }))
+fn common_directive<'a>(experiment: &'a Experiment, name: &str) -> Option<&'a str> {
+    common(experiment.plans().map(|plan| directive(plan, name)))
 }
 
 fn common<T: Copy + PartialEq>(mut values: impl Iterator<Item = Option<T>>) -> Option<T> {

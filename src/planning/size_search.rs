@@ -1,6 +1,7 @@
 //! `simulate --objective`: which sizes are simulated, and which of them must meet it.
 
 use crate::steady::{self, auto_warm_up, computed};
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
@@ -17,7 +18,7 @@ use cachebench_workload::nominal_rate;
 const READS_MIN: u64 = 2500;
 
 /// Returns the caches with some sizes, and makes them the variants of a plan.
-type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> Result<Vec<CacheSetting>, BadInput>;
+type Caches<'a> = &'a dyn Fn(&mut Experiment, &[Capacity]) -> Result<Vec<CacheSetting>, BadInput>;
 
 /// Gets the share of a step that is done.
 pub type Progress = Box<dyn Fn(f64)>;
@@ -33,23 +34,32 @@ pub struct Method {
 }
 
 impl Method {
-    pub fn caches<'a>(self, plan: &'a Plan, settings: &'a [CacheSetting]) -> steady::Caches<'a> {
-        steady::Caches::new(plan, settings, self.server)
+    pub fn caches<'a>(
+        self,
+        experiment: &'a Experiment,
+        settings: &'a [CacheSetting],
+    ) -> steady::Caches<'a> {
+        steady::Caches::new(experiment, settings, self.server)
     }
 }
 
 impl SteadyStates for Method {
     fn recording(
         &self,
-        plan: &Plan,
+        experiment: &Experiment,
         settings: &[CacheSetting],
         effort: f64,
     ) -> Result<Recording, SimulateError> {
-        computed::with_effort(self.caches(plan, settings), effort)
+        computed::with_effort(self.caches(experiment, settings), effort)
     }
 
-    fn warm_up_factor(&self, plan: &Plan, settings: &[CacheSetting], phase: usize) -> Option<f64> {
-        auto_warm_up::needed_factor(self.caches(plan, settings), phase)
+    fn warm_up_factor(
+        &self,
+        experiment: &Experiment,
+        settings: &[CacheSetting],
+        phase: usize,
+    ) -> Option<f64> {
+        auto_warm_up::needed_factor(self.caches(experiment, settings), phase)
     }
 }
 
@@ -65,19 +75,19 @@ pub struct Findings {
     pub share: Option<f64>,
 }
 
-/// Gives `plan` the warm-up that its expectations need, and returns the caches to report. These have the `given`
+/// Gives `experiment` the warm-up that its expectations need, and returns the caches to report. These have the `given`
 /// sizes, or else the smallest that are enough. `begin` gets the title of each step, and returns what gets its progress.
 pub fn search(
     begin: &dyn Fn(&str) -> Progress,
     given: &[Capacity],
-    plan: &mut Plan,
+    experiment: &mut Experiment,
     traces: &Traces,
     caches: Caches<'_>,
     method: Method,
 ) -> Result<(Vec<CacheSetting>, Findings), BadInput> {
     let mut unit: fn(u64) -> Capacity = Capacity::Bytes;
     loop {
-        let (mut trial, any) = (plan.clone(), [unit(1)]);
+        let (mut trial, any) = (experiment.clone(), [unit(1)]);
         let settings = caches(&mut trial, if given.is_empty() { &any } else { given })?;
         let is_steady = method.is_steady || computed::answers(method.caches(&trial, &settings));
         if !is_steady {
@@ -116,10 +126,10 @@ pub fn search(
         // Half of a small size can be less than the empty server needs.
         let empty_bytes = method
             .server
-            .map_or(0, |server| final_empty_bytes(plan, None, server));
+            .map_or(0, |server| final_empty_bytes(experiment.first(), server));
         sizes.retain(|size| !matches!(size, Capacity::Bytes(bytes) if *bytes < empty_bytes && !least.contains(&Some(*bytes))));
         sizes.extend(given);
-        let settings = reported(plan, search.plan(), &sizes, caches)?;
+        let settings = reported(experiment, search.plan(), &sizes, caches)?;
         return Ok((
             settings,
             Findings {
@@ -141,34 +151,29 @@ fn unlimited(settings: &[CacheSetting]) -> Vec<CacheSetting> {
     settings.iter().map(without_limit).collect()
 }
 
-/// Gives `plan` the phases of the `searched` one and caches with these `sizes`.
+/// Gives `experiment` the phases of the `searched` one and caches with these `sizes`.
 fn reported(
-    plan: &mut Plan,
+    experiment: &mut Experiment,
     searched: &Plan,
     sizes: &[Capacity],
     caches: Caches<'_>,
 ) -> Result<Vec<CacheSetting>, BadInput> {
     let settings = caches(
-        plan,
+        experiment,
         if sizes.is_empty() {
             &[Capacity::AsConfigured]
         } else {
             sizes
         },
     )?;
-    *plan = Plan {
-        variants: std::mem::take(&mut plan.variants),
-        nominal_rate: plan.nominal_rate,
-        ..searched.clone()
-    };
-    // The unlimited cache stands for the largest one of the search, so it gets the same rate.
-    // So do all caches if the warm-up has made the plan longer than its TTL.
-    if !plan.has_given_rate() && (sizes.is_empty() || nominal_rate::can_expire(plan)) {
-        let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
-        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
-    }
-    for objective in &mut plan.expect {
-        objective.variants = (0..settings.len()).collect();
+    for plan in experiment.plans_mut() {
+        plan.take_load(searched);
+        // The unlimited cache stands for the largest one of the search, so it gets the same rate.
+        // So do all caches if the warm-up has made the plan longer than its TTL.
+        if !plan.has_given_rate() && (sizes.is_empty() || nominal_rate::can_expire(plan)) {
+            let rate = nominal_rate::for_cache(plan, Capacity::Keys(u64::MAX));
+            plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+        }
     }
     Ok(settings)
 }
@@ -190,10 +195,10 @@ impl Findings {
     pub fn add_to(
         self,
         recording: &mut Recording,
-        plan: &Plan,
+        experiment: &Experiment,
         settings: &[CacheSetting],
     ) -> Result<(), SimulateError> {
-        smallest::judge(recording, plan)?;
+        smallest::judge(recording, experiment.first())?;
         let size = |index: usize| match settings[index].size {
             CacheSize::Keys(size) | CacheSize::Bytes { bytes: size, .. } => size,
             CacheSize::Unlimited => u64::MAX,
@@ -205,10 +210,11 @@ impl Findings {
         let chosen = Vec::from_iter((0..policies).filter_map(|policy| {
             let least = self.least.get(policy).copied().flatten().unwrap_or(0);
             let is_enough = |index: &usize| {
-                size(*index) >= least && smallest::is_met(recording, &plan.variants[*index].label)
+                size(*index) >= least
+                    && smallest::is_met(recording, &experiment.variants[*index].label)
             };
             let enough = (policy..settings.len()).step_by(policies).filter(is_enough);
-            Some(&plan.variants[enough.min_by_key(|index| size(*index))?].label)
+            Some(&experiment.variants[enough.min_by_key(|index| size(*index))?].label)
         }));
         if !chosen.is_empty() {
             recording
@@ -229,7 +235,7 @@ impl Findings {
         let reads = recording
             .variants
             .first()
-            .map(|variant| variant.reads_in(|phase| !plan.is_warm_up(phase)));
+            .map(|variant| variant.reads_in(|phase| !experiment.first().is_warm_up(phase)));
         let few = reads
             .map(|reads| reads.hits + reads.misses)
             .filter(|reads| !self.is_steady && (1..READS_MIN).contains(reads));

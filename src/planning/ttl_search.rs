@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::size_search::{SEARCHED, SIZES, TTL_OBSTACLE, TTLS};
 use cachebench_simulator::smallest::{has_refused_writes, is_met};
@@ -138,8 +138,7 @@ fn keep_shortest(recording: &mut Recording, name: &str, has_refused: bool) {
     for (index, variant) in recording.variants.iter().enumerate() {
         if is_met(recording, &variant.label) && !has_refused_writes(variant) {
             let cache = recording
-                .plan
-                .matrix()
+                .experiment
                 .label(index, |dimension| dimension.name != name);
             shortest.entry(cache).or_insert(variant.label.clone());
         }
@@ -166,7 +165,7 @@ fn keep_shortest(recording: &mut Recording, name: &str, has_refused: bool) {
 mod tests {
     use super::*;
     use crate::steady::{Caches, computed};
-    use cachebench_simulator::{SimulateError, own_plans, variants};
+    use cachebench_simulator::{SimulateError, loads, variants};
 
     /// Searches for 100,000 equally popular keys with 1,000 reads per second, and returns the variants whose verdicts hold.
     fn found(settings: &str, limit: &str) -> Vec<String> {
@@ -176,8 +175,8 @@ mod tests {
                  compare: {{ ttl: [{}] }}\nexpect: [ day.misses_per_second <= {limit} ]",
                 ttls.join(", ")
             );
-            own_plans::for_each(
-                cachebench_workload::parse(&yaml).unwrap(),
+            loads::for_each(
+                &cachebench_workload::parse(&yaml).unwrap(),
                 |plan| -> Result<_, SimulateError> {
                     computed::recording(Caches::new(
                         &plan,

@@ -3,6 +3,7 @@
 use crate::steady::{Caches, computed};
 use crate::zipf_share;
 use cachebench_model::limits;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Capacity, KeyDistribution, MEMORY_LIKE, Members, Plan};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
@@ -63,8 +64,8 @@ pub fn describe<E: From<BadInput>>(
     let mut resolved = resolve(changes)?;
     // Only the directive tells Redis 8.2 from 8.8, whose collections are smaller.
     let server = ServerVersion::USUAL.name();
-    let plan = &resolved.plan;
-    if plan.target.is_embedded() && plan.all_directives().all(|own| own.name != MEMORY_LIKE) {
+    let plan = resolved.experiment.first();
+    if plan.target.is_embedded() && plan.directives.iter().all(|own| own.name != MEMORY_LIKE) {
         changes
             .edits
             .push(Edit::default("--memory-like", Setting::MemoryLike, server));
@@ -75,14 +76,14 @@ pub fn describe<E: From<BadInput>>(
         Some(hit_ratio) if resolved.has_default(Setting::Zipf) => {
             let why = "--hit-ratio needs the memory that gives it today; add --maxmemory, as in --maxmemory 8gb";
             let bytes = today.maxmemory.ok_or_else(|| BadInput(why.to_owned()))?;
-            let exponent = fit(resolved.plan.of_variant(0), hit_ratio, bytes)?;
+            let exponent = fit(&resolved.experiment, hit_ratio, bytes)?;
             changes.edits.push(Edit::new(
                 HIT_RATIO,
                 Setting::Zipf,
                 vec![exponent.to_string()],
             ));
             resolved = resolve(changes)?;
-            assumptions.push(fitted_to(&resolved.plan, hit_ratio, bytes));
+            assumptions.push(fitted_to(&resolved.experiment, hit_ratio, bytes));
         }
         Some(_) => return Err(given_twice(HIT_RATIO, "the distribution").into()),
         None => {}
@@ -90,7 +91,7 @@ pub fn describe<E: From<BadInput>>(
     if today.policy.is_some() && !resolved.has_default(Setting::Policy) {
         return Err(given_twice(TODAYS_POLICY, "the policy").into());
     }
-    assumptions.extend(popularity(&resolved.plan));
+    assumptions.extend(popularity(&resolved.experiment));
     let is_used =
         |setting| resolved.has_default(setting) && !(setting == Setting::Policy && has_policy);
     let used = defaults.iter().filter(|(_, setting, _)| is_used(*setting));
@@ -102,7 +103,7 @@ pub fn describe<E: From<BadInput>>(
     }
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
     if !has_key_size {
-        assumptions.push(about_key_names(&resolved.plan));
+        assumptions.push(about_key_names(resolved.experiment.first()));
     }
     Ok((resolved, assumptions))
 }
@@ -136,22 +137,20 @@ fn defaults<'a>(
     ]
 }
 
-/// Finds by bisection the exponent with which the first variant of `plan` gets `hit_ratio` in so many `bytes`.
-fn fit(plan: &Plan, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
-    let mut plan = plan.clone();
-    plan.variants.truncate(1);
+/// Finds by bisection the exponent with which the first variant gets `hit_ratio` in so many `bytes`.
+fn fit(experiment: &Experiment, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
+    let mut experiment = experiment.only_variant(0);
     let server = Some(ServerVersion::USUAL.memory());
-    let mut settings = variants::of_workload(&plan, server)?;
+    let mut settings = variants::of_workload(&experiment, server)?;
     let capacity = if bytes > 0 {
         Capacity::Bytes(bytes)
     } else {
         Capacity::AsConfigured
     };
-    for (setting, variant) in settings.iter_mut().zip(&plan.variants) {
-        setting.size = variants::size(capacity, variants::server_of(&plan, variant, server));
-    }
+    settings[0].size = variants::size(capacity, variants::server_of(experiment.first(), server));
     let mut with = |exponent: f64, effort: f64| {
-        let spaces = plan
+        let spaces = experiment.variants[0]
+            .plan
             .key_traffic
             .iter_mut()
             .flat_map(|traffic| &mut traffic.spaces);
@@ -164,7 +163,7 @@ fn fit(plan: &Plan, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
                 };
             }
         }
-        computed::hit_ratio(Caches::new(&plan, &settings, server), effort)
+        computed::hit_ratio(Caches::new(&experiment, &settings, server), effort)
     };
     let least = with(0.0, ROUGH)?;
     if least > hit_ratio + 0.005 || least > 0.9999 {
@@ -189,13 +188,13 @@ fn fit(plan: &Plan, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
     Ok((1000.0 * f64::midpoint(low, high)).round() / 1000.0)
 }
 
-fn fitted_to(plan: &Plan, hit_ratio: f64, bytes: u64) -> String {
+fn fitted_to(experiment: &Experiment, hit_ratio: f64, bytes: u64) -> String {
     let memory = if bytes > 0 {
         format::bytes(bytes as f64)
     } else {
         "no limit".to_owned()
     };
-    let variant = match plan.variants.as_slice() {
+    let variant = match experiment.variants.as_slice() {
         [first, _, ..] => format!(
             " The first variant, `{}`, is taken for today's.",
             first.label
@@ -208,10 +207,10 @@ fn fitted_to(plan: &Plan, hit_ratio: f64, bytes: u64) -> String {
     )
 }
 
-/// What the exponents of `plan` mean; `None` if it has other distributions.
-fn popularity(plan: &Plan) -> Option<String> {
-    let (keys, mut exponents) = (plan.keys.count, Vec::new());
-    for own in plan.own_plans() {
+/// What the exponents of the variants mean; `None` if it has other distributions.
+fn popularity(experiment: &Experiment) -> Option<String> {
+    let (keys, mut exponents) = (experiment.first().keys.count, Vec::new());
+    for own in experiment.plans() {
         let [class] = own.key_traffic.as_ref()?.classes().collect::<Vec<_>>()[..] else {
             return None;
         };

@@ -18,7 +18,7 @@ const CUT: f64 = 4.0;
 
 /// Draws the plot. Returns `None` if the requests did not go to an application.
 pub(super) fn draw(recording: &Recording) -> Option<Svg> {
-    let application = recording.plan.application.as_ref()?;
+    let application = recording.first_plan().application.as_ref()?;
     let objective_s = application.objective.as_secs_f64();
     let row = |name: &str, count: fn(&OriginInterval) -> u64| {
         timeline::row(name, Range::Number, move |one, time| load(one, time, count))

@@ -50,7 +50,7 @@ pub(super) fn variants(recording: &Recording) -> Option<Vec<VariantRecord>> {
         repetitions: variant
             .repetitions
             .iter()
-            .map(|own| repetition(own, recording.plan.of_variant(index)))
+            .map(|own| repetition(own, recording.experiment.plan(index)))
             .collect(),
     };
     is_recorded(recording).then(|| recording.variants.iter().enumerate().map(variant).collect())

@@ -37,8 +37,8 @@ struct Row<'a> {
 
 /// Draws the plot. Returns `None` if no client library sent requests during an event.
 pub(super) fn draw(recording: &Recording) -> Option<Svg> {
-    let plan = &recording.plan;
-    let mut clients = plan.variants.iter().map(|variant| plan.client_of(variant));
+    let plan = recording.first_plan();
+    let mut clients = recording.experiment.plans().map(|plan| &plan.client);
     let event = plan
         .events
         .first()

@@ -8,7 +8,7 @@ use cachebench_model::recording::records::Recording;
 pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = format!(
         "{}: the time until a subscriber received a message. Lost deliveries are not part of the curves.",
-        recording.plan.name
+        recording.first_plan().name
     );
     draw_times(
         recording,

@@ -37,7 +37,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = format!(
         "{}: the chance that a key is still there after nobody has used it for so long, unless it expires. A line ends where too few \
          keys stayed idle to tell.",
-        recording.plan.name
+        recording.first_plan().name
     );
     Some(canvas::draw(
         "Survival by idle time",
@@ -105,7 +105,7 @@ fn draw_group(canvas: &mut Canvas, panel: &Panel, recording: &Recording, lines: 
             draw_panel_name(canvas, &panel.area, &fates.name);
         }
         if let Some(ttl_s) = fates.ttl_s
-            && (ttls.is_empty() || recording.plan.has_own_plans())
+            && (ttls.is_empty() || recording.experiment.compares_loads())
         {
             mark_ttl(canvas, panel, ttl_s, &mut ttls);
         }

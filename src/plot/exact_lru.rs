@@ -13,7 +13,7 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
         .variants
         .iter()
         .find(|variant| is_lru(recording, variant))
-        .filter(|_| recording.variants.len() > 1 && !recording.plan.has_own_plans())?;
+        .filter(|_| recording.variants.len() > 1 && !recording.experiment.compares_loads())?;
     let real = lru
         .repetitions
         .first()?
@@ -28,7 +28,7 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
     };
     recording.variants.iter().all(has_same_room).then_some(())?;
     let fates = lru.repetitions.first()?.fates.as_deref();
-    let ranks = competing_ranks(real, fates, recording.plan.keys.count)?;
+    let ranks = competing_ranks(real, fates, recording.first_plan().keys.count)?;
     let edge = *ranks
         .clone()
         .select_nth_unstable(
@@ -41,7 +41,10 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
         let own = ranks.get(from as usize..to as usize).unwrap_or_default();
         own.iter().filter(|rank| **rank < edge).count() as u64
     };
-    let groups = real.groups.iter().zip(&recording.plan.survival.groups);
+    let groups = real
+        .groups
+        .iter()
+        .zip(&recording.first_plan().survival.groups);
     let survival = SurvivalRecord {
         fidelity: 1.0,
         groups: groups
@@ -77,7 +80,10 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
 }
 
 fn is_lru(recording: &Recording, variant: &VariantRecord) -> bool {
-    let mut directives = variant.directives.iter().chain(&recording.plan.directives);
+    let mut directives = variant
+        .directives
+        .iter()
+        .chain(&recording.first_plan().directives);
     directives
         .find(|directive| directive.name == "maxmemory-policy")
         .is_some_and(|policy| policy.value == "allkeys-lru")

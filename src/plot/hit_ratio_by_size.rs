@@ -48,7 +48,7 @@ pub fn draw_of(
 ) -> Option<Svg> {
     let hits = metric.selector;
     // With different loads or targets, a line for each policy would mix them. `variant_curves` shows these.
-    if recording.plan.has_own_plans() {
+    if recording.experiment.compares_loads() {
         return None;
     }
     let mut units: Vec<bool> = recording
@@ -66,7 +66,7 @@ pub fn draw_of(
     if !is_in_keys
         && !cachebench_verdicts::gate::exact::is_simulated(recording)
         && matches!(
-            recording.plan.capacity,
+            recording.first_plan().capacity,
             cachebench_model::plan::Capacity::Keys(_)
         )
     {
@@ -149,7 +149,7 @@ fn lay_out(
 fn how_to_read(recording: &Recording, lines: &[Line<'_>], left_out: usize) -> String {
     format!(
         "{}: share of the reads that found their key. Where a line becomes flat, more memory hardly helps.{}{}",
-        recording.plan.name,
+        recording.first_plan().name,
         match left_out {
             0 => String::new(),
             1 => " 1 more policy is only in the table.".to_owned(),

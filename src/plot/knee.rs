@@ -81,7 +81,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let lines: Vec<Line<'_>> = variants
         .filter_map(|(index, variant)| {
             line(
-                recording.plan.of_label(&variant.label),
+                recording.plan_of(&variant.label),
                 variant,
                 Ink::Series(index),
             )
@@ -91,7 +91,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = format!(
         "{}: the latency is the response time, measured from the scheduled time of a request. Where the server is saturated, the latency \
          rises steeply and the share of answered requests drops.{}",
-        recording.plan.name,
+        recording.first_plan().name,
         super::repetitions::repeats(recording)
     );
     let lay_out = |canvas: &mut Canvas| lay_out(canvas, &lines, (low, high));
@@ -339,7 +339,7 @@ mod tests {
         };
         knee(
             &line(
-                &cachebench_workload::parse(text).unwrap(),
+                cachebench_workload::parse(text).unwrap().first(),
                 &variant,
                 Ink::Text,
             )

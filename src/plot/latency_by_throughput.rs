@@ -8,8 +8,8 @@ use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::theme;
-use super::variant_curves::{Line, lines};
-use cachebench_model::plan::compared::Dimension;
+use super::variant_curves::{Line, lines, load_dimensions};
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::Recording;
@@ -44,21 +44,18 @@ fn points<'a>(line: &Line<'a>, load: &'a Dimension, phase: &str) -> Vec<Point<'a
 
 /// Returns `None` unless `phase` was measured with several loads.
 pub fn draw(recording: &Recording, phase: &str) -> Option<Svg> {
-    let matrix = recording.plan.matrix();
-    let loads = matrix
-        .dimensions
-        .iter()
-        .filter(|dimension| dimension.is_load());
+    let dimensions = load_dimensions(recording);
+    let loads = dimensions.iter().filter(|dimension| dimension.is_load());
     let load = loads.rev().max_by_key(|dimension| dimension.labels.len())?;
     let indices: Vec<f64> = (0..load.labels.len()).map(|index| index as f64).collect();
-    let lines = lines(recording, matrix, load, &indices);
+    let lines = lines(recording, load, &indices);
     let curves: Vec<_> = lines.iter().map(|line| points(line, load, phase)).collect();
     if lines.len() > theme::SERIES || curves.iter().all(|curve| curve.len() < 2) {
         return None;
     }
     let how_to_read = format!(
         "{}, phase {phase}: where a line turns upwards, more load only makes requests wait longer.",
-        recording.plan.name
+        recording.first_plan().name
     );
     Some(canvas::draw(
         "p99 latency over throughput",

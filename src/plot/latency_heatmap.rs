@@ -63,7 +63,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = format!(
         "{}: each column shows how the latencies of the requests at that time were distributed; the line is the 99th percentile. A tall \
          column means that some requests took much longer than others, for example because the server was blocked.",
-        recording.plan.name
+        recording.first_plan().name
     );
     Some(canvas::draw("Latency over time", &how_to_read, |canvas| {
         lay_out(canvas, &heats, range)

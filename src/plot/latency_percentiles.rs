@@ -126,7 +126,7 @@ fn how_to_read(recording: &Recording) -> String {
             " Each line covers all repetitions; the band shows the range of single repetitions."
         }
     };
-    format!("{}: {clock}.{repeats}", recording.plan.name)
+    format!("{}: {clock}.{repeats}", recording.first_plan().name)
 }
 
 /// Returns the names of the phases in the order of their first appearance.

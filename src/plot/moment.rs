@@ -149,7 +149,7 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>], with_dips: bool) -> Op
             .position(|known| *known == figure)
             .unwrap_or_else(|| {
                 figures.push(figure);
-                subject.rows.push(figure.row(&recording.plan, phase));
+                subject.rows.push(figure.row(recording.first_plan(), phase));
                 figures.len() - 1
             });
         if let Some((unit, goal)) = measure.goal() {

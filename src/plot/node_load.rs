@@ -59,7 +59,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = format!(
         "{}: each row shows the requests per second to one node, including those that it redirected. The number after its name is the \
          node's share of all requests.{cut}{}",
-        recording.plan.name,
+        recording.first_plan().name,
         super::repetitions::of_the_first(recording)
     );
     Some(canvas::draw("Load per node", &how_to_read, |canvas| {

@@ -48,7 +48,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     }
     let how_to_read = format!(
         "{}: each bar is a master, or a replica that got requests{which}. The busiest node limits what the cluster can serve.{}",
-        recording.plan.name,
+        recording.first_plan().name,
         super::repetitions::of_the_first(recording)
     );
     Some(canvas::draw(

@@ -37,7 +37,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let all: Vec<Series> = all.collect();
     let how_to_read = format!(
         "{}: each mark is a trial at a constant rate. A cross means that the trial missed the objective or that requests piled up.{}{}",
-        recording.plan.name,
+        recording.first_plan().name,
         super::repetitions::of_the_first(recording),
         if recording.variants.len() > theme::SERIES {
             " Further variants are only in the table."

@@ -85,7 +85,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
     let how_to_read = format!(
         "{}: the darker a range of slots, the more requests it got at that time, compared with the mean over all slots. The lines separate \
          the slots of different masters.{}",
-        recording.plan.name,
+        recording.first_plan().name,
         super::repetitions::of_the_first(recording)
     );
     Some(canvas::draw(

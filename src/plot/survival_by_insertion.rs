@@ -42,7 +42,7 @@ pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
     if variants.is_empty() || !super::repetitions::has_missing_keys(recording) {
         return None;
     }
-    let (title, x_name) = if recording.plan.inserts_in_order() {
+    let (title, x_name) = if recording.first_plan().inserts_in_order() {
         ("Survival by insertion order", "keys in order of insertion")
     } else {
         ("Survival by key number", "keys by key number")
@@ -92,7 +92,7 @@ fn draw_panels(
     let end = shares.map(|share| share.ranks.1).max().unwrap_or(1);
     let names = variants.iter().map(|(variant, _)| variant.label.as_str());
     let names = labels::fit_variant_names(names, grid.area(0).width());
-    let groups = &recording.plan.survival.groups;
+    let groups = &recording.first_plan().survival.groups;
     for (index, ((variant, shares), name)) in variants.iter().zip(&names).enumerate() {
         let (panel, ink) = (
             panel(grid.area(index), end),
@@ -154,7 +154,7 @@ fn how_to_read(recording: &Recording) -> String {
     format!(
         "{}: each bar is a range of keys. Its lower part was still present at the end, the parts above it are gone, and the empty part \
          was never stored.{whiskers}",
-        recording.plan.name,
+        recording.first_plan().name,
     )
 }
 
@@ -209,7 +209,7 @@ fn draw_bar(
     canvas.read_spot(
         ink,
         column,
-        &name_of(&recording.plan.survival.groups, share),
+        &name_of(&recording.first_plan().survival.groups, share),
         &values,
     );
     if right - left >= WHISKER_ROOM && present.max > present.min {

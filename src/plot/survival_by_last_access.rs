@@ -17,7 +17,7 @@ pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
             how_to_read: format!(
                 "{}: the keys that have not expired are ordered by their last access. Exact LRU gives a sharp step, and sampled LRU a rounded one. Even random \
                  eviction gives a slope, because older keys have been through more evictions.{}",
-                recording.plan.name,
+                recording.first_plan().name,
                 repeats(recording),
             ),
             x_name: "keys by last access, most recent first",
@@ -31,7 +31,7 @@ pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
 /// into the server. Returns `None` if the workload sets no capacity, or if this number differs much between
 /// repetitions.
 fn edge(recording: &Recording) -> Option<(f64, String)> {
-    if recording.plan.capacity == Capacity::AsConfigured {
+    if recording.first_plan().capacity == Capacity::AsConfigured {
         return None;
     }
     let present: Vec<f64> = recording

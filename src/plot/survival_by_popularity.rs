@@ -15,7 +15,7 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
             how_to_read: format!(
                 "{}: the keys that have not expired are ordered by their number of accesses. A policy that keeps the most popular keys is high on the left and \
                  low on the right.{}",
-                recording.plan.name,
+                recording.first_plan().name,
                 repeats(recording),
             ),
             x_name: "keys by number of accesses, most popular first",

@@ -375,11 +375,17 @@ fn keys_inserted_after_misses_are_labelled_by_key_number() {
     let mut recording = fixture::lru_flood();
     let title = |recording: &Recording| text_of(recording, "survival_by_insertion");
     let mut save = Load::of(vec![Operation::set(false)], 0..10_000);
-    recording.plan.phases = fixture::ramp().plan.phases;
-    recording.plan.phases[0].action = Action::Load(save.clone());
+    for own in recording.experiment.plans_mut() {
+        own.phases = fixture::ramp().first_plan().phases.clone();
+    }
+    for own in recording.experiment.plans_mut() {
+        own.phases[0].action = Action::Load(save.clone());
+    }
     assert!(title(&recording).contains("Survival by insertion order"));
     save.order = KeyDistribution::Uniform;
-    recording.plan.phases[0].action = Action::Load(save);
+    for own in recording.experiment.plans_mut() {
+        own.phases[0].action = Action::Load(save.clone());
+    }
     assert!(title(&recording).contains("Survival by key number"));
 }
 
@@ -404,7 +410,13 @@ fn a_fast_warm_up_does_not_set_the_axis_of_the_timeline() {
         let yaml = format!(
             "keys: 9\nphases: [ read: {{ name: save, warm_up: {is_warm_up} }}, read: {{ name: mix }} ]"
         );
-        recording.plan.phases = cachebench_workload::parse(&yaml).unwrap().phases;
+        for own in recording.experiment.plans_mut() {
+            own.phases = cachebench_workload::parse(&yaml)
+                .unwrap()
+                .first()
+                .phases
+                .clone();
+        }
         let timeline = &mut recording.variants[0].repetitions[0].timeline;
         for interval in timeline.iter_mut().filter(|interval| interval.phase == 0) {
             interval.operations *= 100;

@@ -154,7 +154,7 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Option<Svg> {
     }
     let mut how_to_read = format!(
         "{}: {}{}{}{}",
-        recording.plan.name,
+        recording.first_plan().name,
         subject.how_to_read,
         averaging(&columns, subject).unwrap_or_default(),
         pauses(&columns, subject),
@@ -166,8 +166,8 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Option<Svg> {
         columns: &columns,
         is_alone: recording.variants.len() == 1,
         is_in_cache_time: subject.in_cache_time.is_some(),
-        fills: (recording.plan.phases.iter().enumerate())
-            .filter(|(index, _)| recording.plan.is_fill(*index))
+        fills: (recording.first_plan().phases.iter().enumerate())
+            .filter(|(index, _)| recording.first_plan().is_fill(*index))
             .map(|(_, phase)| phase.name.as_str())
             .collect(),
     };

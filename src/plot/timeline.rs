@@ -14,7 +14,9 @@ const PERIOD_MIN: f64 = 1e-9;
 pub(crate) fn draw(recording: &Recording) -> Option<Svg> {
     let mut rows = vec![
         row(
-            recording.plan.throughput_unit(&recording.plan.phases),
+            recording
+                .first_plan()
+                .throughput_unit(&recording.first_plan().phases),
             Range::Number,
             |one, time| intervals(one, time, &|interval| (interval.operations, None)),
         ),

@@ -37,7 +37,7 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>]) -> Option<Svg> {
     };
     let how_to_read = format!(
         "{}: bars with the same unit have the same scale.{repeats}{}",
-        recording.plan.name,
+        recording.first_plan().name,
         cited::noise_note(&metrics)
     );
     (!panels.is_empty()).then(|| {

@@ -10,8 +10,8 @@ use super::mean_and_band::Curve;
 use super::panel::{Panel, draw_x_axis_name};
 use super::theme::{self, Ink};
 use crate::svg::Svg;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::Unit;
-use cachebench_model::plan::compared::{Dimension, Matrix};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::stats::format;
@@ -44,8 +44,8 @@ pub fn draw(
     metrics: &[Cited<'_>],
     chosen: &[(usize, String)],
 ) -> Option<Svg> {
-    let matrix = recording.plan.matrix();
-    let numeric = matrix.dimensions.iter().filter(|one| one.numbers.len() > 1);
+    let dimensions = load_dimensions(recording);
+    let numeric = dimensions.iter().filter(|one| one.numbers.len() > 1);
     let across = numeric
         .rev()
         .max_by_key(|one| (one.is_load(), one.numbers.len()))?;
@@ -61,7 +61,7 @@ pub fn draw(
     let metrics = cited::panels(metrics.iter().filter(differs));
     metrics.first()?;
     let (x, places, scale) = axis(across);
-    let mut lines = lines(recording, matrix, across, &places);
+    let mut lines = lines(recording, across, &places);
     let left_out = match lines.len().saturating_sub(theme::SERIES) {
         0 => String::new(),
         count => format!(
@@ -72,7 +72,7 @@ pub fn draw(
     lines.truncate(theme::SERIES);
     let how_to_read = format!(
         "{}: each point is one variant.{left_out}{}{}",
-        recording.plan.name,
+        recording.first_plan().name,
         super::repetitions::repeats(recording),
         cited::noise_note(&metrics)
     );
@@ -124,21 +124,31 @@ fn axis(dimension: &Dimension) -> (Axis, Vec<f64>, &'static str) {
     (axis, places, if is_log { " (log)" } else { "" })
 }
 
+/// The entries of `compare`, if it varies the load or the target. Other comparisons have a row for each variant.
+pub(super) fn load_dimensions(recording: &Recording) -> Vec<Dimension> {
+    if !recording.experiment.compares_loads() {
+        return Vec::new();
+    }
+    recording.experiment.dimensions()
+}
+
 pub(super) fn lines<'a>(
     recording: &'a Recording,
-    matrix: &Matrix,
     across: &Dimension,
     places: &[f64],
 ) -> Vec<Line<'a>> {
     let mut lines: Vec<Line<'a>> = Vec::new();
     for (index, variant) in recording.variants.iter().enumerate() {
-        let Some(place) = matrix
+        let Some(place) = recording
+            .experiment
             .value(index, &across.name)
             .and_then(|value| places.get(value))
         else {
             continue;
         };
-        let name = matrix.label(index, |one| one != across && one.labels.len() > 1);
+        let name = recording
+            .experiment
+            .label(index, |one| one != across && one.labels.len() > 1);
         // Where the variants have colours of their own, lines do not reuse them.
         let ink = match Ink::of_variant(recording, variant) {
             Ink::Series(_) => Ink::Shade(lines.len()),

@@ -60,8 +60,10 @@ struct Shown<'a> {
 
 /// Draws the plot. Returns `None` for a single variant.
 pub(super) fn draw(recording: &Recording) -> Option<Svg> {
-    let plan = &recording.plan;
-    let compares_clients = plan.variants.iter().any(|variant| variant.client.is_some());
+    let compares_clients = recording
+        .experiment
+        .plans()
+        .any(|plan| plan.client != recording.first_plan().client);
     // Failures make the rates and latencies of clients meaningless; another plot shows their differences.
     let first = recording.variants.first().filter(|_| !compares_clients)?;
     let shown: Vec<Shown<'_>> = figures(recording)
@@ -95,12 +97,13 @@ fn how_to_read(recording: &Recording, first: &VariantRecord) -> String {
     format!(
         "{}: each mark is the difference between a variant and {}; {intervals}. Differences within the grey area \
          are negligible. The unit pt is a percentage point.",
-        recording.plan.name, first.label
+        recording.first_plan().name,
+        first.label
     )
 }
 
 fn figures(recording: &Recording) -> Vec<Figure<'_>> {
-    let groups = &recording.plan.survival.group_names();
+    let groups = &recording.first_plan().survival.group_names();
     let of_run = (0..groups.len().min(3)).map(RunMeasure::GroupSurvival);
     let of_run = of_run.chain([RunMeasure::Fidelity]).map(|measure| Figure {
         name: measure.title(groups),

@@ -41,7 +41,7 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
     };
     let is_probed = |variant| survival_strip::of(variant).is_some();
     let has_strips = headline.topic == Topic::Survival
-        && !recording.plan.asks_for_fates()
+        && !recording.first_plan().asks_for_fates()
         && recording.variants.iter().any(is_probed);
     if !has_strips {
         figures = upright_or_turned(&corner, figures);
@@ -58,7 +58,7 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
     }
     let subjects = series
         .iter()
-        .filter_map(|series| Subject::of(&recording.plan, series.metric?));
+        .filter_map(|series| Subject::of(recording.first_plan(), series.metric?));
     let noisy: Vec<String> = subjects
         .filter(|subject| subject.is_noise(&recording.variants))
         .map(|subject| subject.title())
@@ -119,7 +119,7 @@ fn table_of<'a>(corner: &str, figures: &'a [Figure<'_>]) -> TableOf<(usize, &'a 
 
 /// The head of a row or of a column. A phase's name comes first, whereas its label is written to follow a figure.
 fn head(recording: &Recording, [phase, part, name]: [&str; 3]) -> String {
-    let mut words = match recording.plan.labels.phases.get(phase) {
+    let mut words = match recording.first_plan().labels.phases.get(phase) {
         Some(label) => vec![part, name, label],
         None => vec![phase, part, name],
     };
@@ -145,7 +145,7 @@ fn in_order_of_phases<'a>(recording: &Recording, series: &'a [Series]) -> Vec<&'
         _ => (series.worst.is_some(), 0),
     });
     if phases(&series).len() > 1 {
-        let phases = &recording.plan.phases;
+        let phases = &recording.first_plan().phases;
         series.sort_by_key(|series| {
             phases
                 .iter()
@@ -222,7 +222,7 @@ fn by_variant<'a>(recording: &Recording, series: &[&'a Series]) -> (String, Vec<
         }));
     }
     let place = match phases(series)[..] {
-        [only] => in_phase(&recording.plan, only),
+        [only] => in_phase(recording.first_plan(), only),
         _ => String::new(),
     };
     match format!("{name}{place}").trim_start() {

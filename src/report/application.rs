@@ -121,7 +121,7 @@ impl ApplicationFigures {
 const DEFAULT_OBJECTIVE: Duration = Duration::from_millis(200);
 
 fn objective(recording: &Recording) -> Duration {
-    let application = recording.plan.application.as_ref();
+    let application = recording.first_plan().application.as_ref();
     application.map_or(Duration::ZERO, |application| application.objective)
 }
 

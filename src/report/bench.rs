@@ -24,7 +24,7 @@ pub(super) fn title(recording: &Recording, figures: &Figures) -> Option<String> 
 
 /// Gives the report of a plain `bench` its title and its sections. They take the place of the answer's table in the terminal.
 pub(super) fn added_to(mut report: Document, recording: &Recording, figures: &Figures) -> Document {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     report.title = format!("{} at {}", figures.server, figures.target).into();
     let record = recording.variants.first().and_then(|variant| {
         variant

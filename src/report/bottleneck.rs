@@ -69,7 +69,10 @@ fn with_advice(bottleneck: Bottleneck, load: &Load, record: &PhaseRecord) -> Str
 }
 
 fn cpu(recording: &Recording, record: &PhaseRecord) -> String {
-    let threads = match (recording.plan.is_on_memcached(), record.cluster.is_some()) {
+    let threads = match (
+        recording.first_plan().is_on_memcached(),
+        record.cluster.is_some(),
+    ) {
         (true, _) => "The server's threads were",
         (false, true) => "The busiest node's main thread was",
         (false, false) => "The server's main thread was",

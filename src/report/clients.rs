@@ -17,14 +17,16 @@ const CAPTION: &str = "Failed: the number of requests for which the application 
 type Table<'a> = TableOf<(&'a Variant, &'a VariantRecord)>;
 
 /// If the library of a variant cannot subscribe, its messages go to plain subscribers, which say nothing about it.
-pub(super) fn can_subscribe(plan: &Plan, variant: &Variant) -> bool {
-    !matches!(plan.client_of(variant), Client::Library(library) if library.resubscriptions.is_none())
+pub(super) fn can_subscribe(plan: &Plan) -> bool {
+    !matches!(&plan.client, Client::Library(library) if library.resubscriptions.is_none())
 }
 
 /// Whether a client library sends the requests in any variant.
-fn has_library(plan: &Plan) -> bool {
-    let mut variants = plan.variants.iter();
-    variants.any(|variant| !plan.client_of(variant).is_plain())
+fn has_library(recording: &Recording) -> bool {
+    recording
+        .experiment
+        .plans()
+        .any(|plan| !plan.client.is_plain())
 }
 
 /// Whether the table would have a column for any phase.
@@ -39,7 +41,7 @@ fn has_columns(plan: &Plan) -> bool {
 /// Whether the section compares several client libraries. It then has the essence of the sentences about each variant, which would
 /// be many.
 pub(super) fn compares_libraries(recording: &Recording) -> bool {
-    has_library(&recording.plan) && recording.variants.len() != 1 && has_columns(&recording.plan)
+    has_library(recording) && recording.variants.len() != 1 && has_columns(recording.first_plan())
 }
 
 /// Whether the phase increases counters or lists, which tell how often the server has executed the requests.
@@ -119,7 +121,7 @@ fn with_phase<'a>(table: Table<'a>, plan: &Plan, index: usize) -> Table<'a> {
     let head = |title: &str| Column::figures(either(title.replace('_', " "), title));
     let with = |table: Table<'a>, column, text: fn(&[&PhaseRecord]) -> Option<String>| {
         table.column(column, |(planned, variant)| {
-            let is_own = !phase.publishes() || can_subscribe(plan, planned);
+            let is_own = !phase.publishes() || can_subscribe(&planned.plan);
             let records: Vec<_> = scope.phases(&variant.repetitions).collect();
             Cell::or_missing(if is_own { text(&records) } else { None })
         })
@@ -158,23 +160,21 @@ fn with_phase<'a>(table: Table<'a>, plan: &Plan, index: usize) -> Table<'a> {
 
 /// Compares the variants if they have client libraries, or if several had the same events.
 pub(super) fn section(recording: &Recording) -> Section {
-    let plan = &recording.plan;
-    let is_compared = has_library(plan) || plan.variants.len() > 1 && !plan.events.is_empty();
+    let plan = recording.first_plan();
+    let planned = &recording.experiment.variants;
+    let has_library = has_library(recording);
+    let is_compared = has_library || planned.len() > 1 && !plan.events.is_empty();
     if !is_compared || !has_columns(plan) {
         return Section::default();
     }
-    let title = if has_library(plan) {
-        "client"
-    } else {
-        "variant"
-    };
-    let names = TableOf::new(plan.variants.iter().zip(&recording.variants)).column(
-        title,
-        |(planned, variant)| match plan.variants.len() {
-            1 => plan.client_of(planned).name().to_owned(),
-            _ => variant.label.clone(),
-        },
-    );
+    let title = if has_library { "client" } else { "variant" };
+    let names =
+        TableOf::new(planned.iter().zip(&recording.variants)).column(title, |(_, variant)| {
+            match planned.len() {
+                1 => plan.client.name().to_owned(),
+                _ => variant.label.clone(),
+            }
+        });
     let mut table =
         (0..plan.phases.len()).fold(names, |table, index| with_phase(table, plan, index));
     if plan.read_back && !plan.events.is_empty() {
@@ -199,7 +199,7 @@ pub(super) fn section(recording: &Recording) -> Section {
             " Messages: when all subscribers had subscribed again.",
         ),
         (
-            has_library(plan),
+            has_library,
             " The client libraries are emulated with their default settings.",
         ),
     ];
@@ -229,7 +229,7 @@ compare: { replicas: [1, 2] }
     #[test]
     fn variants_with_the_same_events_are_compared() {
         let mut recording = fixture::failover();
-        recording.plan = cachebench_workload::parse(YAML).unwrap();
+        recording.experiment = cachebench_workload::parse(YAML).unwrap();
         let mut other = recording.variants[0].clone();
         other.label = "other".to_owned();
         let repetition = &mut other.repetitions[0];

@@ -26,7 +26,7 @@ pub struct RecoveryFigures {
 impl RecoveryFigures {
     /// Returns the recovery in the phase called `name`, or `None` if it was not measured.
     pub(super) fn of(recording: &Recording, name: &str, variant: &VariantRecord) -> Option<Self> {
-        let plan = &recording.plan;
+        let plan = recording.first_plan();
         let phases = plan.phases.iter().enumerate();
         let mut phases = phases.filter(|(index, _)| plan.may_have_events_in(*index));
         // A phase that runs in parallel with one with events would only repeat its recovery.

@@ -23,7 +23,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
         "{}{}; seed {}; {} of {}; {processor}{}{}{}",
         recording.of_all_servers(|server| format!("{}: {}", server.target, product(server))),
         policy(recording).map_or_else(String::new, |policy| format!(", {policy}")),
-        recording.plan.seed,
+        recording.first_plan().seed,
         counted(repetitions.max().unwrap_or_default() as u64, "repetition"),
         counted(recording.variants.len() as u64, "variant"),
         method(recording).map_or_else(String::new, |how| format!("; latencies {how}")),
@@ -48,7 +48,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
     facts.extend(not_measured.map(|what| ("not measured", what.into())));
     facts.extend(parts.map(|parts| ("load from", parts.into())));
     facts.extend([
-        ("seed", recording.plan.seed.to_string().into()),
+        ("seed", recording.first_plan().seed.to_string().into()),
         ("started", time(&recording.started_at).into()),
         ("command", literal(command.join(" "))),
     ]);
@@ -165,12 +165,8 @@ fn policy(recording: &Recording) -> Option<String> {
     super::sampled_lru::directive(recording, variant, NAME).filter(|_| is_limited && !is_compared)
 }
 
-/// Returns the plan of the run as JSON, because the recording does not contain the original YAML.
+/// Returns the plan of the first variant as JSON, because the recording does not contain the original YAML.
 fn plan(recording: &Recording) -> String {
-    // The plans of compared loads and targets would repeat nearly all of it for each variant.
-    let mut plan = recording.plan.clone();
-    if let Some(compared) = &mut plan.compared {
-        std::sync::Arc::make_mut(compared).plans.clear();
-    }
-    serde_json::to_string_pretty(&plan).unwrap_or_else(|error| error.to_string())
+    // The plans of the other variants would repeat nearly all of it.
+    serde_json::to_string_pretty(recording.first_plan()).unwrap_or_else(|error| error.to_string())
 }

@@ -87,7 +87,7 @@ fn observed(
     expectation: Option<&Expectation>,
     variant: Option<&VariantRecord>,
 ) -> String {
-    let (plan, both) = (&recording.plan, expectation.zip(variant));
+    let (plan, both) = (recording.first_plan(), expectation.zip(variant));
     let (Some(left), Some(right)) = (verdict.left, verdict.right) else {
         if both.is_some_and(|(expectation, variant)| has_missed_goal(plan, expectation, variant)) {
             return "never, because the goal was not reached and kept before the phase ended"
@@ -164,7 +164,7 @@ fn why_not_measured(
     {
         return "because stalls are not looked for with blocking commands or an application, and earlier releases did not record them".to_owned();
     }
-    let phase = phase_of_recovery(&recording.plan, expectation);
+    let phase = phase_of_recovery(recording.first_plan(), expectation);
     let of_fates = expectation
         .zip(variant)
         .and_then(|(expectation, variant)| why_no_fate(recording, expectation, variant));
@@ -186,7 +186,7 @@ fn why_no_fate(
     let lacking = expectation
         .metrics()
         .filter(|metric| metric.definition().topic == Topic::Fate)
-        .filter_map(|metric| Selector::of(&recording.plan, metric))
+        .filter_map(|metric| Selector::of(recording.first_plan(), metric))
         .find(|selector| selector.value(variant).is_none())?;
     if let Some(bound_s) = lacking.lower_bound(variant) {
         return Some(format!(
@@ -233,7 +233,7 @@ mod tests {
     fn a_result_that_merging_removes_is_explained() {
         let mut recording = fixture::zipf_read();
         let yaml = "keys: { count: 9 }\nphases: [ save ]\nread_back: true\nexpect: [ read_back.lost == 0 ]";
-        recording.plan = cachebench_workload::parse(yaml).unwrap();
+        recording.experiment = cachebench_workload::parse(yaml).unwrap();
         recording.expectations = vec![Verdict {
             text: "read_back.lost == 0".to_owned(),
             variant: "run".to_owned(),
@@ -256,12 +256,14 @@ mod tests {
     fn a_goal_that_was_never_reached_is_not_called_unmeasured() {
         let mut recording = fixture::zipf_read();
         let yaml = "keys: { count: 9 }\nphases: [ save, mix: { operations: get, count: 9 } ]\nexpect: [ mix.time_to_hit_ratio(99%) < 5s ]";
-        recording.plan = cachebench_workload::parse(yaml).unwrap();
+        recording.experiment = cachebench_workload::parse(yaml).unwrap();
         for repetition in &mut recording.variants[0].repetitions {
             repetition.phases[1].has_real_clock = true;
         }
-        recording.expectations =
-            cachebench_verdicts::gate::expectations::verdicts(&recording.plan, &recording.variants);
+        recording.expectations = cachebench_verdicts::gate::expectations::verdicts(
+            &recording.experiment,
+            &recording.variants,
+        );
         let row = rows(&recording).remove(0);
         assert!(!row.held);
         assert_eq!(
@@ -273,7 +275,7 @@ mod tests {
     #[test]
     fn a_missing_recovery_is_explained() {
         let mut recording = fixture::failover();
-        recording.plan = cachebench_workload::parse(
+        recording.experiment = cachebench_workload::parse(
             "
 target: embedded-cluster
 keys: { count: 10 }

@@ -68,7 +68,7 @@ pub fn usual(plan: &Plan) -> Vec<AnyMetric> {
 
 /// The values of `metrics` in all variants that have measured them. They can be infinite.
 pub fn values(recording: &Recording, metrics: &[AnyMetric]) -> Vec<Exported> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let of_variants = recording.variants.iter().flat_map(|variant| {
         metrics.iter().filter_map(move |&metric| {
             let (parts, measure) = name(plan, metric)?;

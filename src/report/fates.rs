@@ -28,7 +28,7 @@ fn rows(recording: &Recording) -> Vec<Row<'_>> {
 pub fn section(recording: &Recording) -> Section {
     let rows = rows(recording);
     let mut notes = recording.fate_notes();
-    if !rows.is_empty() && has_assumed_times(&recording.plan) {
+    if !rows.is_empty() && has_assumed_times(recording.first_plan()) {
         notes.push(ASSUMED_TIMES);
     }
     if rows.is_empty() && notes.is_empty() {
@@ -42,7 +42,7 @@ pub fn section(recording: &Recording) -> Section {
     if !notes.is_empty() {
         section = section.with(prose(&notes.join(" ")));
     }
-    shown_if_asked(section, &recording.plan)
+    shown_if_asked(section, recording.first_plan())
 }
 
 /// In one table with the fates, a terminal would be too narrow for all causes.
@@ -55,7 +55,7 @@ pub fn section_of_misses(recording: &Recording) -> Section {
     let section = Section::new("Causes of misses")
         .caption(CAPTION_OF_MISSES)
         .with(misses(&rows, recording.variants.len() > 1));
-    shown_if_asked(section, &recording.plan)
+    shown_if_asked(section, recording.first_plan())
 }
 
 fn shown_if_asked(section: Section, plan: &Plan) -> Section {

@@ -219,7 +219,7 @@ pub(super) fn variants_of(recording: &Recording) -> Vec<VariantFigures> {
 
 fn variant_figures(recording: &Recording, variant: &VariantRecord) -> VariantFigures {
     let of_run = |measure| Estimate::of(Selector::Run(measure), variant);
-    let groups = recording.plan.survival.groups.iter().enumerate();
+    let groups = recording.first_plan().survival.groups.iter().enumerate();
     let group = |(index, name): (usize, &str)| GroupFigures {
         name: name.to_owned(),
         present: of_run(RunMeasure::GroupSurvival(index)),

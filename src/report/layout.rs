@@ -32,10 +32,9 @@ const HEIGHT_MAX: f64 = 520.0;
 /// Draws all plots of a report.
 pub(super) fn plots(recording: &Recording, headline: &Headline) -> Vec<Plot> {
     let metrics = metrics(recording, headline);
-    let timed = headline
-        .phases
-        .first()
-        .filter(|phase| headline.topic == Topic::Speed && recording.plan.search(phase).is_none());
+    let timed = headline.phases.first().filter(|phase| {
+        headline.topic == Topic::Speed && recording.first_plan().search(phase).is_none()
+    });
     let own = [
         (
             BY_THROUGHPUT,
@@ -86,7 +85,7 @@ pub(super) fn is_plot_name(name: &str) -> bool {
 
 /// Returns the metrics that the answer cites, each with its title.
 fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<Cited<'a>> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let chooses_size = headline
         .findings
         .iter()
@@ -96,7 +95,11 @@ fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<Cited<'a>> 
         // An objective of only some variants is a goal for all of them if it chooses a size.
         let goal = objectives::all(plan).find_map(|(objective, own)| match objective.sides {
             _ if own != subject.selector
-                || !chooses_size && objective.variants.len() < plan.variants.len() =>
+                || !chooses_size
+                    && !recording
+                        .experiment
+                        .plans()
+                        .all(|plan| plan.must_meet(objective)) =>
             {
                 None
             }

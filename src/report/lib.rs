@@ -127,7 +127,7 @@ fn sections(
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
     let mut cited = headline.series.iter().filter_map(|series| series.metric);
     let has_speed = cited.any(|metric| metric.definition().kind == FigureKind::Speed)
-        || recording.plan.expects_speed();
+        || recording.first_plan().expects_speed();
     let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, headline);
     vec![
         layout::tiles(recording, headline),

@@ -42,7 +42,7 @@ pub(super) fn section(
     variants: &[VariantFigures],
     measured: &[String],
 ) -> Section {
-    let (has_loads, batch_note) = (recording.plan.has_own_plans(), batch_note(recording));
+    let (has_loads, batch_note) = (recording.experiment.compares_loads(), batch_note(recording));
     let section = Section::new("Load").caption(format!(
         "Latency percentiles cover all repetitions.{}{}",
         batch_note
@@ -50,7 +50,9 @@ pub(super) fn section(
             .unwrap_or_default(),
         range_note(variants)
     ));
-    let unit = recording.plan.throughput_unit(&recording.plan.phases);
+    let unit = recording
+        .first_plan()
+        .throughput_unit(&recording.first_plan().phases);
     let phases = variants.iter().flat_map(|variant| {
         let phases = variant.phases.iter();
         phases.flat_map(|phase| rows(&variant.label, &phase.name, phase, &phase.kinds))

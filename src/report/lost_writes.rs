@@ -72,7 +72,7 @@ impl ReadBackFigures {
                 .filter_map(|one| one.read_back.as_ref())
         };
         records().next()?;
-        let plan = recording.plan.of_label(&variant.label);
+        let plan = recording.plan_of(&variant.label);
         let sum = |count: fn(&ReadBackRecord) -> u64| records().map(count).sum();
         let first = variant.repetitions.iter().flat_map(|one| {
             // If the list of lost writes is corrupt, the counts are still shown.

@@ -69,7 +69,12 @@ impl WithMetrics {
 pub(crate) fn by_variant(recording: &Recording) -> MetricsByVariant {
     let variants = recording.variants.iter();
     variants
-        .map(|variant| (variant.label.clone(), values(&recording.plan, variant)))
+        .map(|variant| {
+            (
+                variant.label.clone(),
+                values(recording.first_plan(), variant),
+            )
+        })
         .collect()
 }
 

@@ -44,7 +44,7 @@ impl NodeLatency {
     /// Returns the nodes of all measured phases.
     pub(crate) fn all(recording: &Recording) -> Vec<Self> {
         let of_variants = recording.variants.iter().flat_map(|variant| {
-            let phases = phases::measured(recording.plan.of_label(&variant.label)).into_iter();
+            let phases = phases::measured(recording.plan_of(&variant.label)).into_iter();
             phases.flat_map(move |phase| Self::of_phase(variant, &phase.name))
         });
         of_variants.collect()

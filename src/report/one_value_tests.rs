@@ -184,8 +184,8 @@ fn phase(k: u64) -> PhaseRecord {
 
 fn recording() -> Recording {
     let mut recording = fixture::failover();
-    recording.plan = cachebench_workload::parse(WORKLOAD).unwrap();
-    let groups = &mut recording.plan.survival.groups;
+    recording.experiment = cachebench_workload::parse(WORKLOAD).unwrap();
+    let groups = &mut recording.experiment.variants[0].plan.survival.groups;
     groups.retain(|group| group.name == "low");
     let model = recording.variants[0].repetitions.remove(0);
     let survival = fixture::lru_flood().variants[0].repetitions[0]
@@ -408,7 +408,7 @@ impl Shown {
     }
 
     fn expect_and_trend(&mut self, recording: &Recording) {
-        let groups = &recording.plan.survival.group_names();
+        let groups = &recording.first_plan().survival.group_names();
         let of_run = RunMeasure::with_groups(groups).into_iter();
         let of_run = of_run.filter(|one| one.is_in_expressions());
         let of_run = of_run.map(|one| one.name(groups));
@@ -421,7 +421,7 @@ impl Shown {
         let history = [("a".to_owned(), recording.clone())];
         let mut objectives = Vec::new();
         for name in of_phase.chain(of_run).chain(of_parts.map(str::to_owned)) {
-            let metric = named(&name, &recording.plan);
+            let metric = named(&name, recording.first_plan());
             let question = Question {
                 metric,
                 text: &name,
@@ -432,12 +432,12 @@ impl Shown {
                 .unwrap();
             assert_eq!(trend.points.len(), 1, "{:?}", trend.left_out);
             self.add(&name, "trend", trend.points[0].value);
-            if let Ok(parsed) = any_metric("--metric", &name, &recording.plan) {
+            if let Ok(parsed) = any_metric("--metric", &name, recording.first_plan()) {
                 assert_eq!(parsed, metric, "{name}");
             }
             objectives.push(Expectation {
                 text: name,
-                variants: vec![0],
+                is_for_other_variants: false,
                 sides: [Side::Metric(metric), Side::Number(0.0)],
                 comparison: Comparison::AtLeast,
             });
@@ -452,7 +452,7 @@ impl Shown {
     }
 
     fn compare_and_gate(&mut self, recording: &Recording) {
-        let groups = &recording.plan.survival.group_names();
+        let groups = &recording.first_plan().survival.group_names();
         let of_run = RunMeasure::with_groups(groups).into_iter();
         let of_run = of_run.map(|one| (one.title(groups), one.name(groups)));
         let of_phase = PhaseMeasure::usual().map(|one| {
@@ -483,7 +483,7 @@ impl Shown {
             "checks=1%",
             "failed_checks=1",
         ]
-        .map(|text| gate::figures::allowance("--tolerance", text, &recording.plan).unwrap());
+        .map(|text| gate::figures::allowance("--tolerance", text, recording.first_plan()).unwrap());
         let gates = gate::exact::compare(recording, recording, &tolerances);
         assert!(gates.len() >= 5, "{gates:?}");
         for gate::exact::FigureGate { gate, .. } in gates {

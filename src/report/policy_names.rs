@@ -24,7 +24,7 @@ pub fn section(recording: &Recording) -> Section {
         return Section::default();
     }
     let is_used = |name: &str| {
-        let mut directives = recording.plan.compared_directives();
+        let mut directives = recording.experiment.compared_directives();
         is_simulated(recording)
             && directives.any(|one| one.name == "maxmemory-policy" && one.value == name)
     };

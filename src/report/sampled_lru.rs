@@ -40,7 +40,7 @@ pub(super) fn directive(
     variant: &VariantRecord,
     name: &str,
 ) -> Option<String> {
-    let plan = recording.plan.of_label(&variant.label);
+    let plan = recording.plan_of(&variant.label);
     let mut set = variant.directives.iter().chain(&plan.directives);
     let own = set
         .find(|one| one.name == name)

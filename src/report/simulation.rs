@@ -159,7 +159,7 @@ impl Simulation {
 
 /// Tells by its name whether a phase counts. A warm-up does not, as in the answer, unless no other phase reads.
 fn counted(recording: &Recording) -> impl Fn(&str) -> bool {
-    let phases = measured(&recording.plan);
+    let phases = measured(recording.first_plan());
     let has_reads = phases
         .iter()
         .any(|phase| phase.load().is_some_and(|load| load.reads()));
@@ -177,14 +177,17 @@ impl CacheResult {
     fn of(recording: &Recording, variant: &VariantRecord) -> Self {
         let Reads { hits, misses } = variant.reads_in(counted(recording));
         let repetition = variant.repetitions.first();
-        let mut directives = variant.directives.iter().chain(&recording.plan.directives);
+        let mut directives = variant
+            .directives
+            .iter()
+            .chain(&recording.first_plan().directives);
         let policy = directives.find(|one| one.name == "maxmemory-policy");
         let miss_ratio = misses as f64 / (hits + misses) as f64;
         let range = variant
             .hit_ranges(counted(recording))
             .map(|ranges| ranges.whole);
         // A log that begins on an empty server leaves nothing open.
-        let is_log = recording.plan.loads().all(|load| load.reacts());
+        let is_log = recording.first_plan().loads().all(|load| load.reacts());
         let exact = Some(1.0 - miss_ratio).filter(|ratio| is_log && !ratio.is_nan());
         Self {
             capacity_keys: repetition.and_then(|one| one.capacity_keys),

@@ -60,7 +60,7 @@ impl PhaseStalls {
     /// Returns the measured phases that had stalls.
     pub(crate) fn all(recording: &Recording) -> Vec<Self> {
         let of_variants = recording.variants.iter().flat_map(|variant| {
-            let phases = phases::measured(recording.plan.of_label(&variant.label)).into_iter();
+            let phases = phases::measured(recording.plan_of(&variant.label)).into_iter();
             phases.filter_map(move |phase| Self::of(variant, &phase.name))
         });
         of_variants.collect()
@@ -215,7 +215,7 @@ fn most_telling<'a>(rows: &[Row<'a>]) -> Vec<Row<'a>> {
 }
 
 fn table<'a>(recording: &Recording, rows: &[Row<'a>]) -> TableOf<Row<'a>> {
-    let has_phases = phases::measured(&recording.plan).len() > 1;
+    let has_phases = phases::measured(recording.first_plan()).len() > 1;
     let has_nodes = rows.iter().any(|row| row.listed.stall.node.is_some());
     TableOf::new(rows.iter().copied())
         .column_if(

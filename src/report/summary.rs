@@ -10,13 +10,13 @@ impl Figures {
         let variants = variants_of(recording);
         Self {
             schema: SCHEMA.to_owned(),
-            workload: recording.plan.name.clone(),
-            question: recording.plan.question.clone(),
+            workload: recording.first_plan().name.clone(),
+            question: recording.first_plan().question.clone(),
             answer: headline::with_figures(recording, &variants).text(),
             outcome: recording.outcome.clone(),
             target: recording.of_all_servers(|server| server.target.clone()),
             server: recording.of_all_servers(Server::product),
-            seed: recording.plan.seed,
+            seed: recording.first_plan().seed,
             variants,
             expectations: expectations::rows(recording),
             warnings: recording.warning_sentences(),

@@ -47,7 +47,13 @@ fn a_report_says_what_the_system_did_not_measure() {
 /// Gives the plan the phases that the recording has results of.
 fn with_phases(mut recording: Recording) -> Recording {
     let yaml = "keys: { count: 9 }\nphases: [ save, mix: { operations: get, count: 9 } ]";
-    recording.plan.phases = cachebench_workload::parse(yaml).unwrap().phases;
+    for own in recording.experiment.plans_mut() {
+        own.phases = cachebench_workload::parse(yaml)
+            .unwrap()
+            .first()
+            .phases
+            .clone();
+    }
     recording
 }
 
@@ -226,7 +232,7 @@ keys: { count: 10 }
 phases: [ save, mix: { operations: get, for: 30s } ]
 events: [ { phase: mix, at: 7s, kill: master 1 } ]
 ";
-    recording.plan = cachebench_workload::parse(yaml).unwrap();
+    recording.experiment = cachebench_workload::parse(yaml).unwrap();
     let mut slower = recording.variants[0].repetitions[0].clone();
     fixture::recover(&mut slower, Some(2.9), None);
     recording.variants[0].repetitions.push(slower);
@@ -241,7 +247,9 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
 #[test]
 fn control_characters_in_names_are_removed() {
     let mut recording = fixture::hostile();
-    recording.plan.question = "\u{1b}[2J\u{7}cleared?\r".to_owned();
+    for own in recording.experiment.plans_mut() {
+        own.question = "\u{1b}[2J\u{7}cleared?\r".to_owned();
+    }
     recording.variants[0].label = "\u{1b}]0;title\u{7}".to_owned();
     recording.warnings.push("\u{9b}31m".to_owned().into());
     let summary = text::summary(&recording, &Figures::new(&recording), 80);
@@ -316,7 +324,7 @@ fn the_page_loads_no_external_resources() {
             assert!(
                 !markup.contains(forbidden),
                 "{forbidden} in the page of {}",
-                recording.plan.name
+                recording.first_plan().name
             );
         }
         assert!(page.contains("default-src 'none'"));
@@ -396,7 +404,7 @@ fn one_pause_makes_no_variant_the_best() {
     let answer = |pauses: &[std::ops::Range<f64>]| {
         let mut recording = cachebench_model::recording::fixture::zipf_read();
         let text = "keys: { count: 9 }\nphases: [ mix: { operations: set, for: 5s, rate: 5k/s } ]\ncompare: { hz: [10, 20] }";
-        recording.plan = cachebench_workload::parse(text).unwrap();
+        recording.experiment = cachebench_workload::parse(text).unwrap();
         recording.variants = vec![variant("a", &[]), variant("b", pauses)];
         recording.warnings.clear();
         super::headline::of(&recording).text()

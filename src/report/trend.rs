@@ -142,10 +142,11 @@ impl History {
         let (_, newest) = recordings.last()?;
         let (points, runs, left_out) = comparable_points(recordings, newest, question);
         // The user has asked about this very metric, so no other one makes up for it.
-        let metric = Selector::of(&newest.plan, question.metric).map(|selector| runs::Metric {
-            may_be_traded: false,
-            ..runs::Metric::of(&newest.plan, selector)
-        });
+        let metric =
+            Selector::of(newest.first_plan(), question.metric).map(|selector| runs::Metric {
+                may_be_traded: false,
+                ..runs::Metric::of(newest.first_plan(), selector)
+            });
         let steps = metric
             .map(|metric| history::steps(metric, &runs, &values(&points)))
             .unwrap_or_default();
@@ -185,7 +186,7 @@ impl History {
                 .then_some(MEASUREMENTS_MIN),
             figures: TrendFigures {
                 schema: SCHEMA.to_owned(),
-                workload: newest.plan.name.clone(),
+                workload: newest.first_plan().name.clone(),
                 metric: question.text.to_owned(),
                 variant: newest
                     .variants
@@ -629,9 +630,9 @@ fn value<'a>(
     one: &'a Recording,
     question: &Question<'_>,
 ) -> Result<(f64, Side<'a>), String> {
-    let selector = Selector::of(&newest.plan, question.metric);
+    let selector = Selector::of(newest.first_plan(), question.metric);
     let is_speed =
-        selector.is_some_and(|selector| runs::Metric::of(&newest.plan, selector).is_speed);
+        selector.is_some_and(|selector| runs::Metric::of(newest.first_plan(), selector).is_speed);
     if let Some(comparable::Difference { aspect, what, .. }) =
         comparable::obstacles(newest, one, is_speed).first()
     {
@@ -655,11 +656,12 @@ fn value<'a>(
             let label = wanted.map_or("", |variant| variant.label.as_str());
             format!("it does not contain the variant `{label}`")
         })?;
-    let value = Selector::of(&one.plan, question.metric).and_then(|metric| metric.value(variant));
+    let value =
+        Selector::of(one.first_plan(), question.metric).and_then(|metric| metric.value(variant));
     let value = value.map(|value| (value, Side { run: one, variant }));
     value.ok_or_else(|| match question.metric {
         AnyMetric::Phase(phase, _, measure) if measure.topic() == Topic::Recovery => {
-            let phase = one.plan.phases.get(phase);
+            let phase = one.first_plan().phases.get(phase);
             let name = phase.map_or("", |phase| phase.name.as_str());
             variant.why_no_recovery(name).to_owned()
         }
@@ -670,7 +672,7 @@ fn value<'a>(
 /// Returns the warnings of a run that concern the metric of the trend.
 fn warnings(Side { run, variant }: Side<'_>, question: &Question<'_>) -> Vec<String> {
     let (phase, kind) = (
-        Selector::of(&run.plan, question.metric).and_then(Selector::phase),
+        Selector::of(run.first_plan(), question.metric).and_then(Selector::phase),
         question.metric.definition().kind,
     );
     let about = run.warnings_about(&variant.label, phase, kind);
@@ -719,9 +721,10 @@ mod tests {
     fn with_phase(mut recordings: Vec<(String, Recording)>) -> Vec<(String, Recording)> {
         let plan =
             cachebench_workload::parse("keys: { count: 9 }\nphases: [{ save: {} }]\n").unwrap();
-        recordings
+        let plans = recordings
             .iter_mut()
-            .for_each(|(_, one)| one.plan.phases.clone_from(&plan.phases));
+            .flat_map(|(_, one)| one.experiment.plans_mut());
+        plans.for_each(|own| own.phases.clone_from(&plan.first().phases));
         recordings
     }
 
@@ -753,7 +756,7 @@ phases: [ save, mix: { operations: get, for: 30s } ]
 events: [ { phase: mix, at: 7s, kill: master 1 } ]
 ";
         let mut one = failover();
-        one.plan = cachebench_workload::parse(yaml).unwrap();
+        one.experiment = cachebench_workload::parse(yaml).unwrap();
         let recording = |index: u32| {
             let mut one = one.clone();
             let recovery_s = (index < 8).then(|| 2.4 + f64::from(index % 3) * 0.1);
@@ -787,7 +790,9 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
     #[test]
     fn incomparable_recordings_are_skipped_with_a_reason() {
         let mut recordings = with_phase(recordings(5));
-        recordings[1].1.plan.seed = 7;
+        for own in recordings[1].1.experiment.plans_mut() {
+            own.seed = 7;
+        }
         recordings[2].1.machine.cores = 64;
         recordings[3].1.outcome = Outcome::Interrupted;
         let figures = TrendFigures::new(&recordings, &question()).unwrap();

@@ -42,7 +42,7 @@ fn follows_from_busy_machine(warning: &Warning, recording: &Recording) -> bool {
                 !place
                     .phase
                     .as_ref()
-                    .is_some_and(|name| recording.plan.is_warm_up(name))
+                    .is_some_and(|name| recording.first_plan().is_warm_up(name))
             })
             .all(|place| busy.is_about(&place.variant, place.phase.as_deref(), FigureKind::Speed))
     };
@@ -77,7 +77,7 @@ pub(super) fn section(
 ) -> Section {
     // The warning repeats the answer, unless it names a cause such as a CPU quota.
     let mut phases = recording.repetitions().flat_map(|one| &one.phases);
-    let is_local = recording.plan.target.is_local();
+    let is_local = recording.first_plan().target.is_local();
     let is_told = crate::headline::busy_share(&headline.findings).is_some()
         && phases.all(|phase| {
             Competitor::of(phase, recording.machine.cores, is_local) == Competitor::OtherPrograms
@@ -117,7 +117,7 @@ pub(super) fn of_gate(recording: &Recording) -> Section {
     section(
         recording,
         &sentences,
-        !recording.plan.expects_speed(),
+        !recording.first_plan().expects_speed(),
         &Headline::default(),
     )
 }

@@ -40,9 +40,9 @@ pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
 fn has_limit_in_bytes(recording: &Recording) -> bool {
     let mut repetitions = recording.repetitions();
     // A run calibrates a `maxmemory` for a number of keys.
-    let plan = &recording.plan;
-    let is_in_keys = |variant| matches!(plan.of_variant(variant).capacity, Capacity::Keys(_));
-    let is_calibrated = !is_simulated(recording) && (0..plan.variants.len()).all(is_in_keys);
+    let mut plans = recording.experiment.plans();
+    let is_calibrated =
+        !is_simulated(recording) && plans.all(|plan| matches!(plan.capacity, Capacity::Keys(_)));
     !is_calibrated && repetitions.any(|one| one.maxmemory_bytes > 0 && one.capacity_keys.is_none())
 }
 
@@ -61,7 +61,7 @@ pub(super) fn sections(recording: &Recording, headline: &Headline) -> [Section; 
     let is_about_speed = cited.any(|metric| metric.definition().kind == FigureKind::Speed);
     let is_alone = recording.variants.len() == 1
         && !recording.is_plain_bench()
-        && recording.plan.events.is_empty();
+        && recording.first_plan().events.is_empty();
     let speed = (is_about_speed && is_alone && recording.server.name == "cachebench")
         .then_some(OF_ITS_SPEED);
     if headline.topic == Topic::Memory && !counts_elements
@@ -82,7 +82,9 @@ mod tests {
     fn a_calibrated_limit_is_no_size_in_bytes() {
         let mut recording = cachebench_model::recording::fixture::lru_flood();
         assert!(!has_limit_in_bytes(&recording));
-        recording.plan.capacity = Capacity::Bytes(6 << 20);
+        for own in recording.experiment.plans_mut() {
+            own.capacity = Capacity::Bytes(6 << 20);
+        }
         assert!(has_limit_in_bytes(&recording));
     }
 }

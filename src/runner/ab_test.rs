@@ -22,7 +22,7 @@ pub use self::suite::{Suite, Test, measure_suite};
 pub use self::timed::Tell;
 pub use self::whole::{Runner, Whole};
 use super::{NoObserver, RunError, StopFlag};
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::{Experiment, Plan};
 use cachebench_traces::Traces;
 use cachebench_verdicts::gate::AbResult;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
@@ -32,9 +32,9 @@ use cachebench_verdicts::gate::ab::{Judgement, Rules};
 #[derive(Debug, Clone, Copy)]
 pub struct AbTest<'a> {
     /// The workload with the baseline's target.
-    pub baseline: &'a Plan,
+    pub baseline: &'a Experiment,
     /// The same workload with the candidate's target.
-    pub candidate: &'a Plan,
+    pub candidate: &'a Experiment,
     /// What is known of the traces that both replay.
     pub traces: &'a Traces,
     /// Index of the variant whose directives both servers get.
@@ -43,6 +43,13 @@ pub struct AbTest<'a> {
     pub phase: usize,
     /// Durations of the time slices, of the pairs of measurements and of the warm-up.
     pub timing: Timing,
+}
+
+impl<'a> AbTest<'a> {
+    /// The plans of the timed variant for the baseline and the candidate.
+    fn plans(&self) -> [&'a Plan; 2] {
+        [self.baseline, self.candidate].map(|side| side.plan(self.variant))
+    }
 }
 
 /// The durations in an A/B test.
@@ -116,8 +123,14 @@ pub fn measure(
     observer: &mut Observer<'_>,
     interrupt: &StopFlag,
 ) -> Result<AbResult, RunError> {
-    let runner = &mut |plan: &Plan, stop: &StopFlag| {
-        super::run(plan, contest.traces, Vec::new(), &mut NoObserver, stop)
+    let runner = &mut |experiment: &Experiment, stop: &StopFlag| {
+        super::run(
+            experiment,
+            contest.traces,
+            Vec::new(),
+            &mut NoObserver,
+            stop,
+        )
     };
     let suite = Suite {
         baseline: contest.baseline,

@@ -51,12 +51,8 @@ impl Run<'_> {
     }
 
     /// Starts the application servers of a variant. Returns nothing if the requests go to the cache itself.
-    pub(super) fn start_application(
-        &self,
-        variant: usize,
-        cache: &Access,
-    ) -> Result<Option<Application>, RunEnd> {
-        let settings = self.plan.application_of(self.plan.variants.get(variant));
+    pub(super) fn start_application(&self, cache: &Access) -> Result<Option<Application>, RunEnd> {
+        let settings = &self.plan.application;
         let (Some(settings), Some(origin)) = (settings, &self.origin) else {
             return Ok(None);
         };
@@ -75,9 +71,7 @@ impl Run<'_> {
         let Some(application) = &state.application else {
             return Err(LoadError::Cancelled);
         };
-        let settings = self
-            .plan
-            .application_of(self.plan.variants.get(state.variant));
+        let settings = self.plan.application.as_deref();
         let events = settings.map_or(&[][..], |settings| &settings.events);
         let events = events.iter().filter(|event| event.phase == index);
         let cache = Cache {

@@ -1,23 +1,24 @@
 //! Decides how many repetitions run at the same time.
 
+use cachebench_model::plan::Experiment;
 use std::thread::available_parallelism;
 
 use super::needs::Needs;
 use super::threads::needs_one_core;
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Directive, Plan};
 use cachebench_support::system;
 
 /// Repetitions that overlap may use the machine's memory divided by this number, which leaves room for errors of the estimate.
 pub(super) const MEMORY_PARTS: u64 = 4;
 
-/// How many repetitions of `plan` run at the same time on this machine.
-pub fn concurrency(plan: &Plan) -> usize {
+/// How many repetitions run at the same time on this machine.
+pub fn concurrency(experiment: &Experiment) -> usize {
     let cores = available_parallelism().map_or(1, usize::from);
-    concurrency_on(plan, cores, system::memory_limit().unwrap_or(0))
+    concurrency_on(experiment, cores, system::memory_limit().unwrap_or(0))
 }
 
-fn concurrency_on(plan: &Plan, cores: usize, memory_bytes: u64) -> usize {
+fn concurrency_on(experiment: &Experiment, cores: usize, memory_bytes: u64) -> usize {
     let uses_files = |directive: &Directive| {
         matches!(
             &*directive.name,
@@ -26,19 +27,19 @@ fn concurrency_on(plan: &Plan, cores: usize, memory_bytes: u64) -> usize {
     };
     let is_independent = |own: &Plan| {
         // A trace needs a second core for reading.
-        needs_one_core(own, false) && !own.all_directives().any(uses_files)
+        needs_one_core(own, false) && !own.directives.iter().any(uses_files)
     };
-    if plan.judges_speed()
-        || plan.matrix().varies(Dimension::TARGET)
-        || !plan.own_plans().iter().all(is_independent)
+    if experiment.judges_speed()
+        || experiment.varies(Dimension::TARGET)
+        || !experiment.plans().all(is_independent)
     {
         return 1;
     }
-    let needs = Needs::of(plan);
+    let needs = Needs::of(experiment);
     let fitting = needs.server_bytes.map_or(1, |_| {
         memory_bytes / MEMORY_PARTS / needs.memory_bytes.max(1)
     });
-    let repetitions = plan.variants.len() * plan.repeat as usize;
+    let repetitions = experiment.runs();
     cores.min(repetitions).min(fitting as usize).max(1)
 }
 

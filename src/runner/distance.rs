@@ -42,6 +42,8 @@ const SET_UP_ROUND_TRIPS: f64 = 50.0;
 pub(crate) struct Distance<'a> {
     pub(super) plan: &'a Plan,
     pub(super) round_trip: Duration,
+    /// The number of repetitions of all variants together.
+    pub(super) runs: usize,
 }
 
 impl Distance<'_> {
@@ -100,7 +102,7 @@ impl Distance<'_> {
         } else {
             return None;
         };
-        let is_worth_it = waits_s * repetitions(self.plan) >= WORTH_BATCHING_S;
+        let is_worth_it = waits_s * self.runs as f64 >= WORTH_BATCHING_S;
         (is_worth_it && keeps_its_effect(self.plan, index))
             .then(|| self.depth(load, maxmemory_bytes))?
     }
@@ -153,13 +155,13 @@ impl Distance<'_> {
             .collect();
         let set_up_s = SET_UP_ROUND_TRIPS * self.round_trip.as_secs_f64();
         let settle_s = plan.settle.as_secs_f64() * lengths_s.len().saturating_sub(1) as f64;
-        // A calibration has a first guess, and a trial of a second or more for each variant.
+        // A calibration has a first guess, and a trial of a second or more.
         let trials = match plan.capacity {
-            Capacity::Keys(_) => 1 + plan.variants.len(),
+            Capacity::Keys(_) => 2,
             _ => 0,
         };
-        repetitions(plan) * (set_up_s + settle_s + lengths_s.iter().sum::<f64>())
-            + trials as f64 * (set_up_s + 1.0)
+        f64::from(plan.repeat.max(1)) * (set_up_s + settle_s + lengths_s.iter().sum::<f64>())
+            + f64::from(trials) * (set_up_s + 1.0)
     }
 
     /// Says so if `expectation` wants a latency below the round trip.
@@ -189,10 +191,6 @@ pub(super) fn latency_limit_s(condition: &Expectation) -> Option<f64> {
         _ => return None,
     };
     (metric.definition().topic == Topic::Latency).then_some(limit_s)
-}
-
-fn repetitions(plan: &Plan) -> f64 {
-    plan.variants.len() as f64 * f64::from(plan.repeat.max(1))
 }
 
 /// The bytes of a request and of its reply at most, for values of the mean size; `None` if the plan does not tell.
@@ -257,10 +255,7 @@ pub(super) fn keeps_its_effect(plan: &Plan, index: usize) -> bool {
     !has_company
         && plan.application.is_none()
         && plan.events.iter().all(|event| event.phase != index)
-        && plan
-            .variants
-            .iter()
-            .all(|variant| plan.client_of(variant).is_plain())
+        && plan.client.is_plain()
         && !load.is_open_loop()
         && load.until.elapsed().is_none()
         && load.recorded.is_none()
@@ -284,6 +279,7 @@ mod tests {
 
     fn at(plan: &Plan, round_trip_ms: u64) -> Distance<'_> {
         Distance {
+            runs: plan.repeat as usize,
             plan,
             round_trip: Duration::from_millis(round_trip_ms),
         }
@@ -292,18 +288,18 @@ mod tests {
     /// The batch of each phase, 20 ms from a server with this limit.
     fn batches(rest: &str, judges_speed: bool, maxmemory_bytes: u64) -> Vec<Option<u32>> {
         let plan = parse(&format!("{KEYS}{rest}")).unwrap();
-        let phases = 0..plan.phases.len();
+        let phases = 0..plan.first().phases.len();
         phases
-            .map(|index| at(&plan, 20).batch(index, judges_speed, maxmemory_bytes))
+            .map(|index| at(plan.first(), 20).batch(index, judges_speed, maxmemory_bytes))
             .collect()
     }
 
     #[test]
     fn the_depth_follows_the_round_trip() {
         let plan = parse(&format!("{KEYS}values: 100b\nphases: [ save ]")).unwrap();
-        let load = plan.loads().next().unwrap();
+        let load = plan.first().loads().next().unwrap();
         assert_eq!(
-            [1, 5, 50].map(|ms| at(&plan, ms).depth(load, 0)),
+            [1, 5, 50].map(|ms| at(plan.first(), ms).depth(load, 0)),
             [20, 100, 512].map(Some)
         );
     }
@@ -337,7 +333,7 @@ mod tests {
     fn only_a_fill_gets_fewer_clients() {
         let phases = "phases: [ save: { warm_up: true, clients: 50 }, save: { clients: 50 }, read: { warm_up: true, clients: 50 } ]";
         let plan = parse(&format!("{KEYS}{phases}")).unwrap();
-        let clients = [0, 1, 2].map(|index| at(&plan, 20).fewer_clients(index));
+        let clients = [0, 1, 2].map(|index| at(plan.first(), 20).fewer_clients(index));
         assert_eq!(clients, [Some(8), None, None]);
     }
 
@@ -346,7 +342,10 @@ mod tests {
         let text = "keys: 10000\nvalues: 1000b\ncapacity: { keys: 3000 }\nphases: [ save ]";
         let plan = parse(text).unwrap();
         // Setting up takes 1 s, the two trials 2 s each, and 40 batches 0.8 s.
-        assert_eq!((10.0 * at(&plan, 20).run_length_s(false)).round(), 58.0);
+        assert_eq!(
+            (10.0 * at(plan.first(), 20).run_length_s(false)).round(),
+            58.0
+        );
     }
 
     #[test]
@@ -368,7 +367,7 @@ mod tests {
         let text = "values: 10b\nsettle: 1s\nrepeat: 2\nphases: [ save: { warm_up: true }, read: { count: 5000, clients: 2 } ]";
         let plan = parse(&format!("{KEYS}{text}")).unwrap();
         // Setting up takes 50 round trips, the fill 25, and the reads 2,500.
-        let length_s = at(&plan, 20).run_length_s(true);
+        let length_s = at(plan.first(), 20).run_length_s(true);
         assert_eq!(
             (10.0 * length_s).round(),
             10.0 * 2.0 * (1.0 + 0.5 + 1.0 + 50.0)
@@ -380,9 +379,10 @@ mod tests {
         let text = "phases: [ read ]\nexpect: [ read.latency.p99 < 5ms, read.latency.p99 < 50ms, read.latency.p50 > 1ms, read.stalls.max < 5ms ]";
         let plan = parse(&format!("{KEYS}{text}")).unwrap();
         let told: Vec<bool> = plan
+            .first()
             .expect
             .iter()
-            .map(|goal| at(&plan, 20).out_of_reach(goal).is_some())
+            .map(|goal| at(plan.first(), 20).out_of_reach(goal).is_some())
             .collect();
         assert_eq!(told, [true, false, false, false]);
     }

@@ -12,7 +12,7 @@ const REMARKABLE: f64 = 0.01;
 
 /// Returns a remark if a flood has evicted nothing.
 pub(super) fn look_at(plan: &Plan, repetition: &Repetition) -> Option<Warning> {
-    if !repetition.is_flood_without_evictions(plan) || plan.variants.len() != 1 {
+    if !repetition.is_flood_without_evictions(plan) {
         return None;
     }
     let cure = match plan.target.is_external() {

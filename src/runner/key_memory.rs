@@ -94,10 +94,11 @@ mod tests {
     fn all_batches_of_a_large_collection_count() {
         let bytes = |elements| {
             of_generated(
-                &cachebench_workload::parse(&format!(
+                cachebench_workload::parse(&format!(
                     "keys: {{ count: 1, type: zset, elements: {elements} }}\nphases: [save: {{}}]"
                 ))
-                .unwrap(),
+                .unwrap()
+                .first(),
             )
             .unwrap()
         };

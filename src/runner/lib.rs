@@ -27,7 +27,6 @@ mod old_rate;
 mod outages;
 mod own_count;
 pub mod own_data;
-mod own_plans;
 mod pages;
 pub mod parts;
 mod reconcile;
@@ -45,6 +44,8 @@ mod warm_up;
 mod warnings;
 
 use cachebench_model::host;
+use cachebench_model::plan::Dimension;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::modes::Mode;
 use cachebench_traces::check_traces::{Look, look};
 use std::collections::BTreeMap;
@@ -71,7 +72,6 @@ use cachebench_traces::Traces;
 use cachebench_verdicts::gate::expectations;
 use cachebench_workload as workload;
 use observer::Audience;
-use own_plans::OwnPlans;
 use repetition::End;
 
 /// Runs `plan` and returns the recording.
@@ -83,13 +83,13 @@ use repetition::End;
 /// Only before the first measurement. Later errors and interrupts end the run, and the recording says so with
 /// `Outcome::Failed` or `Outcome::Interrupted`.
 pub fn run(
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     command: Vec<String>,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
 ) -> Result<Recording, RunError> {
-    run_part(plan, traces, command, observer, interrupt, None)
+    run_part(experiment, traces, command, observer, interrupt, None)
 }
 
 /// Like [`run`], but together with the other `parts`, if there are any. Part 1 returns the results of all parts, and every
@@ -99,7 +99,7 @@ pub fn run(
 ///
 /// See [`run`].
 pub fn run_part(
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     command: Vec<String>,
     observer: &mut dyn Observer,
@@ -107,20 +107,22 @@ pub fn run_part(
     mut parts: Option<&mut Meeting>,
 ) -> Result<Recording, RunError> {
     let interrupt = &interrupt.for_one_run();
-    let look = look(plan, traces).map_err(RunError::Trace)?;
-    let plan = &resolve(plan, &look, interrupt).inspect_err(|error| {
+    let look = look(experiment, traces).map_err(RunError::Trace)?;
+    let experiment = resolve(experiment, &look, interrupt).inspect_err(|error| {
         if let Some(parts) = parts.as_mut() {
             parts.fail(&format!("{}: {error}", parts.own_name()));
         }
     })?;
     if parts.is_some() {
-        Mode::Parts.check(plan).map_err(RunError::NotAllowed)?;
+        experiment
+            .plans()
+            .try_for_each(|plan| Mode::Parts.check(plan))
+            .map_err(RunError::NotAllowed)?;
     }
-    let flushes = announce_flushes(plan, parts.as_deref(), observer, interrupt);
-    let (plan, scaled) = &scale::to_server(plan.clone(), traces, observer, interrupt)?;
+    let flushes = announce_flushes(&experiment, parts.as_deref(), observer, interrupt);
+    let (experiment, scaled) = &scale::to_server(experiment, traces, observer, interrupt)?;
     let started_at = jiff::Timestamp::now().to_string();
-    let mut run = Run::new(plan, traces, observer, interrupt);
-    run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
+    let mut run = Run::new(experiment, traces, observer, interrupt);
     run.parts = parts;
     run.warnings = flushes;
     run.choose_shortcuts();
@@ -129,15 +131,18 @@ pub fn run_part(
     let outcome = run.run_all_variants();
     run.warn(targets::take_unrestored());
     run.tell_pages();
-    let servers = run.take_servers();
+    let targets = 0..experiment.dimension(Dimension::TARGET).labels.len();
+    let servers = targets
+        .map(|target| run.servers.get(&target).cloned())
+        .collect();
     let outcome = run.part(outcome);
     let expectations = match run.is_first() {
-        true => expectations::verdicts(plan, &run.variants),
+        true => expectations::verdicts(experiment, &run.variants),
         false => Vec::new(),
     };
     let mut repetitions = run.variants.iter().flat_map(|variant| &variant.repetitions);
     let measured = repetitions.any(|repetition| !repetition.phases.is_empty());
-    let (outcome, server) = match (outcome, run.server) {
+    let (outcome, server) = match (outcome, run.servers.remove(&0)) {
         (outcome, Some(server)) if measured => (outcome, server),
         (Err(RunEnd::Failed(error)), _) => return Err(error),
         _ => return Err(RunError::Interrupted),
@@ -153,7 +158,7 @@ pub fn run_part(
         started_at,
         command,
         outcome,
-        plan: plan.clone(),
+        experiment: experiment.clone(),
         server,
         machine: host::machine(),
         expectations,
@@ -172,7 +177,7 @@ pub fn run_part(
 /// Tells the observer what the permission `flush` will delete on each target, and returns these
 /// warnings. Of several `parts`, only the first one cleans up.
 fn announce_flushes(
-    plan: &Plan,
+    experiment: &Experiment,
     parts: Option<&Meeting>,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
@@ -181,7 +186,8 @@ fn announce_flushes(
     if parts.is_some_and(|parts| !parts.is_first()) {
         return warnings;
     }
-    for own in plan.own_plans() {
+    for index in experiment.load_leaders() {
+        let own = experiment.plan(index);
         let subject = own.target.name();
         if warnings.iter().all(|told| told.subject != subject)
             && let Some(text) = targets::flush_warning(own, interrupt)
@@ -198,14 +204,19 @@ fn announce_flushes(
 }
 
 /// Adds to the plans of all variants what their traces and their servers tell.
-fn resolve(plan: &Plan, look: &Look, interrupt: &StopFlag) -> Result<Plan, RunError> {
-    let mut plan = plan.clone();
-    plan.try_change_all(|own| {
-        let resolved = own_data::resolve(detect_cluster::resolve(own, interrupt)?, interrupt)?;
-        *own = look.clone().add_to(resolved.into_owned());
-        Ok(())
+fn resolve(
+    experiment: &Experiment,
+    look: &Look,
+    interrupt: &StopFlag,
+) -> Result<Experiment, RunError> {
+    let mut experiment = experiment.clone();
+    experiment.change_loads(|plan| {
+        let resolved = own_data::resolve(detect_cluster::resolve(plan, interrupt)?, interrupt)?;
+        *plan = resolved.into_owned();
+        Ok::<_, RunError>(())
     })?;
-    Ok(plan)
+    look.add_to(&mut experiment);
+    Ok(experiment)
 }
 
 /// Why a run ended early.
@@ -225,9 +236,11 @@ fn tell_failure(parts: &mut Meeting, outcome: &Result<(), RunEnd>) {
 }
 
 struct Run<'a> {
+    experiment: &'a Experiment,
     /// The plan of the current variant.
     plan: &'a Plan,
-    own_plans: OwnPlans<'a>,
+    /// The index of its target among the compared ones, or 0.
+    target: usize,
     traces: &'a Traces,
     observer: Audience<'a>,
     interrupt: &'a StopFlag,
@@ -238,13 +251,13 @@ struct Run<'a> {
     begun: u64,
     /// The database behind the application; `None` without an application.
     origin: Option<Origin>,
-    /// The name, version and configuration of the first server of the current target.
-    server: Option<Server>,
-    /// Whether this thread fills in `server`.
+    /// The name, version and configuration of the first server of each target, by the index of that.
+    servers: BTreeMap<usize, Server>,
+    /// Whether this thread fills in `servers`.
     describes_server: bool,
     /// Number of repetitions that run at the same time.
     concurrency: usize,
-    /// See [`Plan::judges_speed`].
+    /// See [`Experiment::judges_speed`].
     judges_speed: bool,
     /// Whether phases may be sent in batches to a distant server. Both sides of an A/B test must get the same load instead.
     may_batch: bool,
@@ -261,19 +274,20 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     fn new(
-        plan: &'a Plan,
+        experiment: &'a Experiment,
         traces: &'a Traces,
         observer: &'a mut dyn Observer,
         interrupt: &'a StopFlag,
     ) -> Self {
-        let variants = plan.variants.iter().map(|variant| VariantRecord {
+        let variants = experiment.variants.iter().map(|variant| VariantRecord {
             label: variant.label.clone(),
             directives: variant.directives.clone(),
             repetitions: Vec::new(),
         });
         Self {
-            plan,
-            own_plans: OwnPlans::default(),
+            experiment,
+            plan: experiment.first(),
+            target: 0,
             traces,
             observer: Audience {
                 observer,
@@ -284,7 +298,7 @@ impl<'a> Run<'a> {
             parts: None,
             begun: 0,
             origin: None,
-            server: None,
+            servers: BTreeMap::new(),
             describes_server: true,
             concurrency: 1,
             judges_speed: true,
@@ -298,31 +312,46 @@ impl<'a> Run<'a> {
         }
     }
 
+    /// Makes the variant with this index the current one.
+    fn select(&mut self, variant: usize) {
+        self.plan = self.experiment.plan(variant);
+        self.target = self
+            .experiment
+            .value(variant, Dimension::TARGET)
+            .unwrap_or(0);
+    }
+
+    fn server(&self) -> Option<&Server> {
+        self.servers.get(&self.target)
+    }
+
     /// Allows what changes only latency and throughput, if nothing depends on them.
     fn choose_shortcuts(&mut self) {
         self.may_batch = self.parts.is_none();
         if self.parts.is_none() && !self.observer.observer.exports_speed() {
-            self.concurrency = concurrency(self.plan);
-            self.judges_speed = self.plan.judges_speed();
+            self.concurrency = concurrency(self.experiment);
+            self.judges_speed = self.experiment.judges_speed();
         }
     }
 
     /// Runs all variants once for each repetition, instead of all repetitions of one variant together. So changes of
     /// the machine over time affect all variants equally.
     fn run_all_variants(&mut self) -> Result<(), RunEnd> {
-        self.with_each_plan(|run| targets::permit(run.plan).map_err(|error| run.stop(error)))?;
+        for plan in self.experiment.plans() {
+            targets::permit(plan).map_err(|error| self.stop(error))?;
+        }
         // The leases on an external server are kept until the end, so that no other run can start between two
         // repetitions.
         let _reservation = match self.is_first() {
             true => Some(self.prepare()?),
             false => None,
         };
-        let variants = self.plan.variants.len();
+        let variants = self.variants.len();
         // Each repetition starts with another variant, so that none is always the first.
         let mut order = (0..self.plan.repeat.max(1)).flat_map(|number| {
             (0..variants).map(move |place| ((place + number as usize) % variants, number))
         });
-        match self.plan.may_stagger() && self.parts.is_none() && self.all_plans().len() == 1 {
+        match self.experiment.may_stagger() && self.parts.is_none() {
             true => self.stagger(order.collect()),
             false if self.concurrency > 1 => self.run_concurrently(order),
             false => order.try_for_each(|(variant, number)| self.repeat(variant, number)),
@@ -352,34 +381,37 @@ impl<'a> Run<'a> {
 
     /// Reserves the server for this run, and does everything that precedes the first repetition.
     fn prepare(&mut self) -> Result<Reservation, RunEnd> {
-        let mut classes = stranded_pages::WrittenClasses::default();
-        self.with_each_plan(|run| {
-            memory_caps::check_run(run.plan, threads(run.plan))
+        let experiment = self.experiment;
+        for plan in experiment.plans() {
+            memory_caps::check_run(plan, threads(plan))
                 .map_err(|why| RunEnd::Failed(RunError::NotAllowed(why)))?;
+        }
+        let leaders = experiment.load_leaders().into_iter();
+        let loads: Vec<&Plan> = leaders.map(|index| experiment.plan(index)).collect();
+        let mut classes = stranded_pages::WrittenClasses::default();
+        for plan in &loads {
             free_memory::check_variant(
-                run.plan,
-                run.traces,
-                run.sharers(),
+                plan,
+                self.traces,
+                self.sharers(),
                 &mut classes,
-                run.interrupt,
+                self.interrupt,
             )
-            .map_err(|error| run.stop(error))
-        })?;
+            .map_err(|error| self.stop(error))?;
+        }
         self.note_pages_before()?;
-        let reservation = targets::reserve(&self.all_plans(), self.interrupt);
+        let reservation = targets::reserve(&loads, self.interrupt);
         let reservation = reservation.map_err(|error| self.stop(error))?;
         self.warn(reservation.remarks.iter().map(|text| Warning::remark(text)));
-        self.with_each_plan(|run| {
-            run.warn(
-                workload::warnings(run.plan)
-                    .into_iter()
-                    .map(warnings::of_plan),
-            );
-            Ok::<_, RunEnd>(())
-        })?;
+        self.warn(
+            workload::warnings(experiment)
+                .into_iter()
+                .map(warnings::of_plan),
+        );
         self.try_policies()?;
         self.look_at_distances();
         self.set_memory_limits()?;
+        self.select(0);
         self.start_origin()?;
         self.warm_up()?;
         Ok(reservation)
@@ -387,7 +419,6 @@ impl<'a> Run<'a> {
 
     /// Runs one repetition of a variant. If it fails, its results until then are kept.
     fn repeat(&mut self, variant: usize, number: u32) -> Result<(), RunEnd> {
-        self.use_plan_of(variant);
         let End { repetition, stop } = self.repetition(variant, number);
         self.keep(variant, repetition);
         stop.map_or(Ok(()), Err)
@@ -419,7 +450,7 @@ impl<'a> Run<'a> {
             kept.add_concerns(&warning);
             // Other parts send all their warnings so far after each repetition.
             let begun = self.begun.checked_sub(1).filter(|_| self.parts.is_none());
-            let repetition = begun.map(|begun| begun as usize / self.plan.variants.len().max(1));
+            let repetition = begun.map(|begun| begun as usize / self.variants.len().max(1));
             (kept.places.iter_mut()).for_each(|place| place.repetitions.extend(repetition));
         }
     }

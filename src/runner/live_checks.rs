@@ -131,7 +131,7 @@ mod tests {
 
     fn stops(condition: &str) -> bool {
         let text = format!("keys: 9\nphases: [ read ]\nstop_if: [ {condition} ]");
-        let conditions = stop_if::conditions(&cachebench_workload::parse(&text).unwrap());
+        let conditions = stop_if::conditions(cachebench_workload::parse(&text).unwrap().first());
         let mut now = PhaseProgress {
             elapsed_ns: 2_000_000_000,
             due: 100,

@@ -2,7 +2,7 @@
 
 use super::needs::{Needs, USUAL_RATE};
 use cachebench_model::limits::SURVIVAL_BYTES_PER_KEY;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 use cachebench_model::stats::format;
 use cachebench_support::system::memory_limit;
 use cachebench_workload::known_length;
@@ -21,7 +21,8 @@ fn excess(seconds: f64, memory_bytes: u64) -> Option<String> {
 }
 
 /// Points to `simulate`, unless the run has something that no simulation shows.
-pub fn of_run(plan: &Plan, needs: &Needs) -> Option<String> {
+pub fn of_run(experiment: &Experiment, needs: &Needs) -> Option<String> {
+    let plan = experiment.first();
     let closed = plan
         .loads()
         .filter(|load| !load.is_open_loop() && load.until.elapsed().is_none());
@@ -30,9 +31,9 @@ pub fn of_run(plan: &Plan, needs: &Needs) -> Option<String> {
         .filter(|load| load.recorded.is_none())
         .filter_map(|load| Some(load.until.count()? as f64))
         .sum();
-    let runs = plan.variants.len() as f64 * f64::from(plan.repeat);
+    let runs = experiment.runs() as f64;
     let excess = excess(
-        known_length(plan).as_secs_f64() + requests * runs / USUAL_RATE,
+        known_length(experiment).as_secs_f64() + requests * runs / USUAL_RATE,
         needs.memory_bytes,
     )?;
     let is_only_cache = plan.application.is_none()
@@ -47,9 +48,10 @@ pub fn of_run(plan: &Plan, needs: &Needs) -> Option<String> {
 }
 
 /// A simulation of all keys would take so many `seconds`, and this one has a `share` of them.
-pub fn of_simulation(plan: &Plan, seconds: f64, share: f64) -> Option<String> {
+pub fn of_simulation(experiment: &Experiment, seconds: f64, share: f64) -> Option<String> {
+    let plan = experiment.first();
     let followed = if plan.survival.probe {
-        plan.keys.count as f64 * plan.variants.len() as f64
+        plan.keys.count as f64 * experiment.variants.len() as f64
     } else {
         0.0
     };

@@ -4,7 +4,7 @@ use super::distance::Distance;
 use super::{Event, Run, RunEnd, repetition, warnings};
 use cachebench_loadgen::Job;
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::{Capacity, Load, Plan, Servers, Variant};
+use cachebench_model::plan::{Capacity, Load, Plan, Servers};
 use cachebench_targets::TargetError;
 use cachebench_targets::calibrate_maxmemory;
 use cachebench_targets::calibrate_maxmemory::{Batching, Calibration, TraceKeys};
@@ -15,37 +15,33 @@ impl Run<'_> {
     /// Finds the limit of each variant, because policies and other directives change the memory that a key needs.
     pub(super) fn set_memory_limits(&mut self) -> Result<(), RunEnd> {
         // Variants share a limit where they can. In the order of their labels, that does not depend on their order in the workload.
-        let mut order: Vec<_> = self.plan.variants.iter().enumerate().collect();
+        let mut order: Vec<_> = self.experiment.variants.iter().enumerate().collect();
         order.sort_by_key(|(_, variant)| &variant.label);
-        let mut known: Vec<(_, &Variant, Option<u64>)> = Vec::new();
+        let mut known: Vec<(_, &Plan, Option<u64>)> = Vec::new();
         for (index, variant) in order {
-            self.use_plan_of(index);
-            let server = (
-                std::ptr::from_ref(self.plan),
-                self.plan.target_of(Some(variant)),
-            );
+            let server = (variant.load_label(), variant.plan.cache_target());
             let mut alike = known.iter().filter(|(other, ..)| *other == server);
             let limit = match alike
                 .clone()
-                .find(|(_, other, _)| other.directives == variant.directives)
+                .find(|(_, other, _)| other.directives == variant.plan.directives)
             {
                 Some((.., limit)) => *limit,
                 None => self.memory_limit(index, alike.next().and_then(|(.., limit)| *limit))?,
             };
-            known.push((server, variant, limit));
+            known.push((server, &variant.plan, limit));
             self.maxmemory_bytes
                 .extend(limit.map(|bytes| (index, bytes)));
         }
-        self.use_plan_of(0);
         Ok(())
     }
 
-    /// Returns the `maxmemory` setting that gives a variant the capacity of the current plan.
+    /// Returns the `maxmemory` setting that gives a variant its capacity.
     pub(super) fn memory_limit(
         &mut self,
         variant: usize,
         shared: Option<u64>,
     ) -> Result<Option<u64>, RunEnd> {
+        self.select(variant);
         // Sharded servers divide the capacity evenly.
         let is_sharded = matches!(self.plan.deployment().servers, Servers::Sharded(_));
         let one = is_sharded.then(|| self.plan.on_one_server(self.plan.single_target()));
@@ -55,10 +51,8 @@ impl Run<'_> {
             Capacity::Bytes(bytes) => return Ok(Some(bytes)),
             Capacity::Keys(keys) => keys,
         };
-        let variant = plan.variants.get(variant);
-        let label = variant
-            .filter(|_| plan.variants.len() > 1)
-            .map(|one| one.label.as_str());
+        let labels = self.experiment.labels();
+        let label = (labels.len() > 1).then(|| labels[variant]);
         let labelled = |text: String| match label {
             Some(label) => format!("`{label}`: {text}"),
             None => text,
@@ -66,18 +60,12 @@ impl Run<'_> {
         self.observer.on(Event::Calibrating { keys });
         self.measure_round_trip(None);
         let distance = self.distance();
-        let found = calibrate(
-            plan,
-            self.traces,
-            (variant, shared),
-            keys,
-            distance,
-            self.interrupt,
-        )
-        .map_err(|error| match error {
-            TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
-            other => self.stop(other),
-        })?;
+        let found = calibrate(plan, self.traces, shared, keys, distance, self.interrupt).map_err(
+            |error| match error {
+                TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
+                other => self.stop(other),
+            },
+        )?;
         self.observer.on(Event::Calibrated {
             label,
             maxmemory_bytes: found.maxmemory_bytes,
@@ -97,7 +85,7 @@ impl Run<'_> {
 fn calibrate(
     plan: &Plan,
     traces: &Traces,
-    (variant, shared): (Option<&Variant>, Option<u64>),
+    shared: Option<u64>,
     wanted: u64,
     distance: Option<Distance<'_>>,
     interrupt: &StopFlag,
@@ -117,14 +105,7 @@ fn calibrate(
         round_trip: distance.round_trip,
         depth: &depth,
     });
-    let found = calibrate_maxmemory::calibrate(
-        plan,
-        (variant, shared),
-        wanted,
-        trace,
-        batching,
-        interrupt,
-    )?;
+    let found = calibrate_maxmemory::calibrate(plan, shared, wanted, trace, batching, interrupt)?;
     allowed(wanted, found, plan.capacity_tolerance, explanation(plan))
 }
 

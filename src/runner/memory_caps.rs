@@ -4,9 +4,10 @@
 //! peak memory in floods of 2 to 13 million keys.
 
 use super::needs::{Keys, PROCESS_BYTES, different_keys, draws, read_back_bytes};
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{
     Capacity, GeneratedValues, KeyDistribution, Load, Operation, Plan, SizeDistribution, Ttl,
-    Values, Variant,
+    Values,
 };
 use cachebench_model::stats::format;
 use cachebench_support::system::memory_cap::MemoryCap;
@@ -71,8 +72,8 @@ fn require(bytes: f64, cap: MemoryCap, cure: &str) -> Result<(), String> {
 }
 
 /// Checks the memory for the values alone. It does not allocate any of them.
-pub fn check_values(plan: &Plan, work: Work) -> Result<(), String> {
-    let each = plan.own_plans().iter().map(|own| copied_bytes(own, work));
+pub fn check_values(experiment: &Experiment, work: Work) -> Result<(), String> {
+    let each = experiment.plans().map(|own| copied_bytes(own, work));
     let bytes = each.fold(0.0, f64::max);
     caps().try_for_each(|(cap, _)| require(bytes, cap, "or use smaller values"))
 }
@@ -238,15 +239,14 @@ fn held_bytes(plan: &Plan) -> f64 {
         let predictable = storing().filter(|load| is_predictable(load));
         predictable.map(of_load).fold(0.0, f64::max)
     };
-    let in_variant = |variant: &Variant| match workload::eviction::written_limit(plan, variant) {
+    match workload::eviction::written_limit(plan) {
         Capacity::AsConfigured => written,
         Capacity::Bytes(limit) => {
             written.min(limit as f64 * smallest_key / (smallest_value + COUNTED_KEY_BYTES))
         }
         // The calibration fills the server even if the phases do not.
         Capacity::Keys(fitting) => smallest_key * fitting.min(plan.keys.count) as f64,
-    };
-    plan.variants.iter().map(in_variant).fold(0.0, f64::max)
+    }
 }
 
 #[cfg(test)]
@@ -259,7 +259,7 @@ mod tests {
     fn only_values_that_are_certain_to_be_held_count() {
         let plan =
             |rest: &str| workload::parse(&format!("keys: 100\nvalues: 1mb\n{rest}")).unwrap();
-        let held_mib = |rest| (held_bytes(&plan(rest)) / MIB).round();
+        let held_mib = |rest| (held_bytes(plan(rest).first()) / MIB).round();
         assert_eq!(held_mib("phases: [save]"), 100.0);
         assert_eq!(held_mib("phases: [save]\ncapacity: 9mb"), 9.0);
         assert_eq!(held_mib("phases: [save]\ncapacity: 30"), 30.0);
@@ -267,11 +267,11 @@ mod tests {
         let ranges = "phases: [save: { keys: 0..30 }, flood: { keys: 50..100 }, save: { name: again, keys: 0..20 }]";
         assert_eq!(held_mib(ranges), 80.0);
         assert_eq!(
-            copied_bytes(&plan("phases: [save]"), Work::Simulation),
+            copied_bytes(plan("phases: [save]").first(), Work::Simulation),
             8.0 * MIB
         );
         assert_eq!(
-            copied_bytes(&plan("phases: [read]"), Work::SteadyState),
+            copied_bytes(plan("phases: [read]").first(), Work::SteadyState),
             0.0
         );
     }
@@ -285,7 +285,7 @@ mod tests {
         )
         .unwrap();
         for (per_key, measured_mib) in [(&IN_ADDRESS_SPACE, 1024.0), (&IN_USED_PAGES, 534.0)] {
-            let least_mib = (PROCESS_BYTES + simulated_bytes(&plan, per_key, &[12])) / MIB;
+            let least_mib = (PROCESS_BYTES + simulated_bytes(plan.first(), per_key, &[12])) / MIB;
             let share = least_mib / measured_mib;
             assert!((0.7..1.0).contains(&share), "{share}");
         }

@@ -3,13 +3,14 @@
 //! The sizes per key are fitted to the peak resident memory and the files of runs with up to 4 million keys. They include what the
 //! allocator keeps, so they are larger than the data structures.
 
+use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{key_memory, threads};
 use cachebench_loadgen::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
 use cachebench_model::limits::{FOLLOWED_KEYS, SURVIVAL_BYTES_PER_KEY};
-use cachebench_model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
+use cachebench_model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv};
 use cachebench_traces::traces;
 use cachebench_traffic::KeyNames;
 use cachebench_workload as workload;
@@ -44,21 +45,24 @@ pub struct Needs {
 }
 
 impl Needs {
-    pub fn of(plan: &Plan) -> Self {
-        let each = plan.own_plans().iter().map(Self::of_one);
+    pub fn of(experiment: &Experiment) -> Self {
+        let each = experiment
+            .plans()
+            .map(|plan| Self::of_one(plan, experiment));
         let largest = each.max_by_key(|needs| (needs.memory_bytes, needs.server_bytes));
-        largest.unwrap_or_else(|| Self::of_one(plan))
+        largest.unwrap_or_else(|| Self::of_one(experiment.first(), experiment))
     }
 
-    fn of_one(plan: &Plan) -> Self {
+    /// The needs if all variants were like `plan`.
+    fn of_one(plan: &Plan, experiment: &Experiment) -> Self {
         let keys = Keys::of(plan);
-        let runs = plan.variants.len() as f64 * f64::from(plan.repeat);
+        let runs = experiment.runs() as f64;
         let phases = runs * plan.loads().map(phase_bytes).sum::<f64>();
         let (survival, columns, csv) = match plan.survival.probe {
             true => (
                 survival_bytes(plan, keys, threads(plan)),
                 runs * column_bytes(plan, keys),
-                runs * keys.all * row_bytes(plan, keys),
+                runs * keys.all * row_bytes(plan, keys, &experiment.labels()),
             ),
             false => (0.0, 0.0, 0.0),
         };
@@ -161,27 +165,23 @@ fn phase_bytes(load: &Load) -> f64 {
     PHASE_BYTES + (seconds * 100.0).min(1000.0) * INTERVAL_BYTES
 }
 
-/// Returns the memory of the keys in the largest variant, with the copies on replicas.
+/// Returns the memory of the keys, with the copies on replicas.
 fn server_bytes(plan: &Plan, keys: Keys) -> Option<f64> {
     let all = key_memory::of_generated(plan).filter(|_| !plan.has_trace());
     let of_keys = |count: f64| all.map(|all| all as f64 * count / keys.writable.max(1.0));
-    let of_variant = |variant: &Variant| {
-        let target = plan.target_of(Some(variant));
-        let (masters, replicas) = target.cluster_size().unwrap_or((1, 0));
-        let limit = match workload::eviction::written_limit(plan, variant) {
-            Capacity::Bytes(bytes) => Some(bytes as f64 * f64::from(masters)),
-            Capacity::Keys(_) | Capacity::AsConfigured => None,
-        };
-        let data = match plan.capacity {
-            // The calibration fills the server even if the phases do not.
-            Capacity::Keys(fitting) => of_keys(keys.all.min(fitting as f64)),
-            _ => of_keys(keys.written),
-        };
-        let data = data.into_iter().chain(limit).reduce(f64::min)?;
-        Some(data * f64::from(1 + replicas))
+    let target = plan.cache_target();
+    let (masters, replicas) = target.cluster_size().unwrap_or((1, 0));
+    let limit = match workload::eviction::written_limit(plan) {
+        Capacity::Bytes(bytes) => Some(bytes as f64 * f64::from(masters)),
+        Capacity::Keys(_) | Capacity::AsConfigured => None,
     };
-    let mut variants = plan.variants.iter().map(of_variant);
-    variants.try_fold(0.0, |most: f64, bytes| Some(most.max(bytes?)))
+    let data = match plan.capacity {
+        // The calibration fills the server even if the phases do not.
+        Capacity::Keys(fitting) => of_keys(keys.all.min(fitting as f64)),
+        _ => of_keys(keys.written),
+    };
+    let data = data.into_iter().chain(limit).reduce(f64::min)?;
+    Some(data * f64::from(1 + replicas))
 }
 
 /// Each further thread has its own record of the accesses to all keys. The fates are those of a sample at most.
@@ -227,7 +227,7 @@ fn ranks_are_even(plan: &Plan) -> bool {
 }
 
 /// Returns the mean length of a row of `survival.csv`.
-fn row_bytes(plan: &Plan, keys: Keys) -> f64 {
+fn row_bytes(plan: &Plan, keys: Keys, labels: &[&str]) -> f64 {
     let digits = |number: u64| f64::from(number.max(1).ilog10() + 1);
     let (count, names) = (plan.keys.count, KeyNames::new(&plan.keys));
     let sampled = count.clamp(1, ROWS_SAMPLED);
@@ -241,8 +241,7 @@ fn row_bytes(plan: &Plan, keys: Keys) -> f64 {
         digits(key) + (name.len() + groups.saturating_sub(1)) as f64
     };
     let key = (0..sampled).map(of_key).sum::<f64>() / sampled as f64;
-    let labels = plan.variants.iter().map(|variant| variant.label.len());
-    let label = labels.sum::<usize>() as f64 / plan.variants.len().max(1) as f64;
+    let label = labels.concat().len() as f64 / labels.len() as f64;
     let rank = digits(keys.requested as u64 / 2) * keys.requested / keys.all.max(1.0);
     // A fate has seven letters, and about half of the keys have a time of six characters.
     let fate = 10.0 * keys.written * keys.followed() / keys.all.max(1.0).powi(2);

@@ -300,6 +300,7 @@ fn unobserved(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::Experiment;
 
     fn event(at_s: f64, stopped: &[&str]) -> EventRecord {
         EventRecord {
@@ -327,7 +328,7 @@ mod tests {
         }
     }
 
-    fn two_phases(settings: &str) -> Plan {
+    fn two_phases(settings: &str) -> Experiment {
         cachebench_workload::parse(&format!(
             "target: embedded-cluster\nkeys: 10\nphases: [ read: {{ name: first, for: 10s }}, read: {{ name: second, for: 10s }} ]\n{settings}"
         ))
@@ -356,7 +357,7 @@ mod tests {
             missed_events: &[],
             due_times: &BTreeMap::new(),
         };
-        repetition.outages = Some(record(&plan, &repetition, &seen, true));
+        repetition.outages = Some(record(plan.first(), &repetition, &seen, true));
         repetition
     }
 
@@ -406,7 +407,7 @@ mod tests {
             }],
             due_times: &BTreeMap::new(),
         };
-        repetition.outages = Some(record(&two_phases(""), &repetition, &seen, true));
+        repetition.outages = Some(record(two_phases("").first(), &repetition, &seen, true));
         assert_eq!(recoveries_s(&repetition), [None, Some(0.0)]);
     }
 
@@ -499,7 +500,7 @@ mod tests {
             new_masters_s: &[],
             due_times: &BTreeMap::new(),
         };
-        let outages = record(&plan, &repetition, &seen, true).list;
+        let outages = record(plan.first(), &repetition, &seen, true).list;
         assert_eq!(
             outages
                 .iter()

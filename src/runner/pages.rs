@@ -42,7 +42,7 @@ impl Start {
 impl Run<'_> {
     /// Call this before the run writes anything.
     pub(super) fn note_pages_before(&mut self) -> Result<(), RunEnd> {
-        let plans = self.all_plans().into_iter();
+        let plans = self.experiment.plans();
         for plan in plans.filter(|plan| plan.is_on_memcached()) {
             let servers = plan.target.endpoint().map(Endpoint::each_server);
             for server in servers.into_iter().flatten() {
@@ -61,7 +61,7 @@ impl Run<'_> {
 
     /// Call this at the end of a repetition, before its keys are deleted.
     pub(super) fn note_idle_pages(&mut self, state: &mut RepetitionState, was_full: bool) {
-        let variant = self.plan.variants.get(state.variant);
+        let variant = self.experiment.variants.get(state.variant);
         let start = state.server.idle_pages().zip(variant);
         self.pages
             .starts

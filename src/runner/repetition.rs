@@ -43,7 +43,6 @@ use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Directive, Load, Operation, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
-use cachebench_targets::calibrate_maxmemory::directives;
 use cachebench_targets::{Info, LocalSocket, Polled, Removals, RunningTarget, Sampled, Watch};
 use cachebench_traffic::Births;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
@@ -152,26 +151,27 @@ impl Run<'_> {
         if self.interrupt.is_stopped() {
             return Err(RunEnd::Interrupted);
         }
-        let mut directives = directives(self.plan, self.plan.variants.get(variant));
+        self.select(variant);
+        let mut directives = self.plan.directives.clone();
         if let Some(bytes) = self.maxmemory_bytes.get(&variant) {
             directives.push(Directive::new("maxmemory", bytes.to_string()));
         }
         // All variants get the same seed in the same repetition, so that they differ only in their directives.
         let seed = derive(self.plan.seed, &[SERVER_DRAWS, u64::from(number)]);
-        let target = self.plan.target_of(self.plan.variants.get(variant));
+        let target = self.plan.cache_target();
         let mut server = self.launch(&target, directives.clone(), seed)?;
         (server.list_keys(key_names::of(self.plan, self.traces), self.interrupt))
             .and_then(|()| self.guard(&mut server))
             .map_err(|error| self.stop(error))?;
         let maxmemory_bytes = server.maxmemory().map_err(|error| self.stop(error))?;
         let had_keys = server.may_have_keys();
-        if self.server.is_none() && self.describes_server {
+        if self.server().is_none() && self.describes_server {
             let mut described = server
                 .identify(&self.plan.target)
                 .map_err(|error| self.stop(error))?;
             described.target = self.plan.target_name();
             self.observer.on(Event::Connected { server: &described });
-            self.server = Some(described);
+            self.servers.insert(self.target, described);
             let untold = server.missing_data().map_err(|error| self.stop(error))?;
             self.warn(untold);
         } else if target.is_spawned() || cachebench_targets::has_memory_like(&directives) {
@@ -183,7 +183,7 @@ impl Run<'_> {
             server.find_quotas();
         }
         self.announce(variant, number);
-        let application = self.start_application(variant, server.access());
+        let application = self.start_application(server.access());
         let application = guarded::unless_out_of_memory(
             &mut server,
             "at the start of the application",
@@ -297,8 +297,7 @@ impl Run<'_> {
             outages: Arc::new(outages.with_scripts(may_run_scripts(self.plan))),
             due_times: Default::default(),
             run_id: Arc::new(
-                self.server
-                    .as_ref()
+                self.server()
                     .map(|server| server.run_id.clone())
                     .unwrap_or_default()
                     .into(),
@@ -332,9 +331,7 @@ impl Run<'_> {
             .map_err(|error| self.stop(error))?;
         state.used_bytes = watch.used_bytes();
         if let Some(slot_load) = &mut state.slot_load {
-            let variant = self.plan.variants.get(state.variant);
-            let has_library =
-                variant.is_some_and(|variant| !self.plan.client_of(variant).is_plain());
+            let has_library = !self.plan.client.is_plain();
             let failovers =
                 (state.server).watch_failovers(has_library && !self.plan.events.is_empty());
             slot_load.record_failovers(failovers.map_err(|error| self.stop(error))?);
@@ -482,8 +479,7 @@ impl Run<'_> {
     }
 
     pub(super) fn label(&self, variant: usize) -> String {
-        self.plan
-            .variants
+        self.variants
             .get(variant)
             .map(|variant| variant.label.clone())
             .unwrap_or_default()

@@ -1,6 +1,7 @@
 //! Scales a workload to the memory limit of an external server, for `capacity` with `scale: true`.
 
 use cachebench_model::PolicyKind;
+use cachebench_model::plan::Experiment;
 use std::time::Duration;
 
 use super::{Observer, RunError, free_memory, key_memory};
@@ -18,19 +19,19 @@ const TTL: Duration = Duration::from_secs(24 * 60 * 60);
 /// A server that shows its limit gets at most so many times as much data. It may compress values, or keep some on a disk.
 const LIMITS_WRITTEN: u64 = 2;
 
-/// Returns `plan` for the size of its servers, and remarks that say what was changed.
+/// Returns `experiment` for the size of its servers, and remarks that say what was changed.
 pub(super) fn to_server(
-    mut plan: Plan,
+    mut experiment: Experiment,
     traces: &Traces,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
-) -> Result<(Plan, Vec<String>), RunError> {
+) -> Result<(Experiment, Vec<String>), RunError> {
     let mut remarks = Vec::new();
-    if plan.own_plans().iter().all(|own| own.scaling.is_none()) {
-        return Ok((plan, remarks));
+    if experiment.plans().all(|own| own.scaling.is_none()) {
+        return Ok((experiment, remarks));
     }
     observer.on_step("writing keys until the server is full");
-    let changed = plan.try_change_all(|own| {
+    let changed = experiment.change_loads(|own| {
         let remark = own
             .scaling
             .map(|scaling| scale(own, traces, scaling, interrupt));
@@ -38,7 +39,7 @@ pub(super) fn to_server(
         Ok::<(), TargetError>(())
     });
     changed.map_err(|error| RunError::unless_interrupted(error, interrupt))?;
-    Ok((plan, remarks))
+    Ok((experiment, remarks))
 }
 
 fn scale(

@@ -85,7 +85,7 @@ pub(crate) fn hide_in_timelines(recording: &mut Recording) {
     for interval in repetitions.flat_map(|repetition| &mut repetition.timeline) {
         interval.errors_by_kind = codes(
             std::mem::take(&mut interval.errors_by_kind),
-            &recording.plan,
+            recording.experiment.first(),
         );
     }
 }
@@ -93,8 +93,9 @@ pub(crate) fn hide_in_timelines(recording: &mut Recording) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::Experiment;
 
-    fn plan(existing: bool, command: &str) -> Plan {
+    fn plan(existing: bool, command: &str) -> Experiment {
         let keys = format!("keys: {{ count: 5, existing: {existing} }}");
         cachebench_workload::parse(&format!(
             "{keys}\nphases: [read: {{ operations: '{command}' }}]"
@@ -116,10 +117,10 @@ mod tests {
                 "ERR Can't execute 'get': wrong number of arguments for 'object|freq' command",
             ),
         ] {
-            assert_eq!(text(error, &reading), shown);
+            assert_eq!(text(error, reading.first()), shown);
         }
         let script = "EVAL_RO return(1) 1 {key}";
-        assert!(!text("ERR ann", &plan(true, script)).contains("ann"));
-        assert_eq!(text("ERR 'ann'", &plan(false, script)), "ERR 'ann'");
+        assert!(!text("ERR ann", plan(true, script).first()).contains("ann"));
+        assert_eq!(text("ERR 'ann'", plan(false, script).first()), "ERR 'ann'");
     }
 }

@@ -1,6 +1,7 @@
 //! Runs a short unrecorded load before a comparison. Without it the first variant would look slower than the others,
 //! because CPU caches are cold, the clock rate is low and the system has not yet allocated memory.
 
+use cachebench_model::plan::Experiment;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -23,7 +24,7 @@ impl Run<'_> {
         let has_application = self.plan.application.is_some();
         let is_needless = !self.judges_speed && self.plan.target.has_virtual_clock();
         if is_needless
-            || self.plan.variants.len() < 2
+            || self.variants.len() < 2
             || self.plan.target.is_cluster()
             || has_application
         {
@@ -37,7 +38,6 @@ impl Run<'_> {
                 groups: Vec::new(),
             },
             following: Default::default(),
-            compared: None,
             ..self.plan.clone()
         };
         let (user, enough) = (self.interrupt, &StopFlag::new());
@@ -53,7 +53,7 @@ impl Run<'_> {
                 enough.pull();
             });
             drive(
-                &plan,
+                &plan.into(),
                 self.traces,
                 self.maxmemory_bytes.get(&0).copied(),
                 enough,
@@ -71,14 +71,14 @@ impl Run<'_> {
 /// Runs the first variant unless `enough` is set before. Returns the error if that fails. Dropping `_done` at the
 /// end tells the caller's timer thread to stop.
 fn drive(
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     maxmemory_bytes: Option<u64>,
     enough: &StopFlag,
     _done: Sender<()>,
 ) -> Option<RunEnd> {
     let mut silent = NoObserver;
-    let mut run = Run::new(plan, traces, &mut silent, enough);
+    let mut run = Run::new(experiment, traces, &mut silent, enough);
     run.maxmemory_bytes
         .extend(maxmemory_bytes.map(|bytes| (0, bytes)));
     run.repetition(0, 0).stop

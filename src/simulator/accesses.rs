@@ -176,7 +176,7 @@ mod tests {
         let plan = cachebench_workload::parse(&yaml).unwrap();
         let mut has_size = Vec::new();
         for_each_use(
-            &plan,
+            plan.first(),
             &Traces::default(),
             ServerMemory::Redis82,
             &|_| 0,
@@ -201,7 +201,14 @@ mod tests {
         let (plan, mut keys) = (cachebench_workload::parse(&yaml).unwrap(), Vec::new());
         let server = ServerMemory::Redis82;
         let mut accept = |used: KeyUse| keys.push(used.key as usize);
-        let slots = for_each_use(&plan, &Traces::default(), server, &|_| 0, &mut accept).unwrap();
+        let slots = for_each_use(
+            plan.first(),
+            &Traces::default(),
+            server,
+            &|_| 0,
+            &mut accept,
+        )
+        .unwrap();
         // These are the replies of Redis to CLUSTER KEYSLOT.
         let expected = [12_182, 5061, 12_182, 5061];
         assert_eq!(

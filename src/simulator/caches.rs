@@ -1,5 +1,6 @@
 //! All caches of a simulation, which process the same requests on several threads.
 
+use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::thread::{self, available_parallelism};
@@ -62,12 +63,13 @@ impl Simulated {
 /// Creates the `members` of a pass. Caches that share computations are combined. The reads of each of the key `spaces` are
 /// counted separately. `executes` tells whether the caches execute commands, and `has_ttls` whether keys are known to expire.
 pub(super) fn caches(
-    plan: &Plan,
+    experiment: &Experiment,
     (settings, members): (&[CacheSetting], &[usize]),
     (spaces, patterns): (&[Space], &[String]),
     (executes, has_ttls): (bool, bool),
     sampling: KeySampling,
 ) -> Vec<Simulated> {
+    let plan = experiment.first();
     let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
     for &index in members {
         let setting = settings[index];
@@ -104,8 +106,12 @@ pub(super) fn caches(
     }
     caches.extend(all.into_iter().filter_map(|index| {
         let setting = settings[index];
-        let cache =
-            of_variant(plan, index, setting, sampling.share * key_share(plan))?.with_spaces(spaces);
+        let cache = of_variant(
+            experiment.plan(index),
+            setting,
+            sampling.share * key_share(plan),
+        )?
+        .with_spaces(spaces);
         let cache = if executes {
             cache.executing(plan.loads().all(is_table_with_sizes))
         } else {
@@ -134,17 +140,11 @@ fn is_table_with_sizes(load: &Load) -> bool {
     trace.is_some_and(|trace| trace.format != TraceFormat::Monitor && !trace.lacks_sizes())
 }
 
-fn of_variant(
-    plan: &Plan,
-    index: usize,
-    setting: CacheSetting,
-    share: f64,
-) -> Option<SimulatedCache> {
-    let variant = plan.variants.get(index);
+fn of_variant(plan: &Plan, setting: CacheSetting, share: f64) -> Option<SimulatedCache> {
     let cache = SimulatedCache::of(setting, plan.seed)?
-        .with_slabs(variant.and_then(|one| Slabs::of(plan, one, setting, share)))
-        .with_headers(variant.and_then(|variant| header_bytes(plan, variant, setting.size)))
-        .with_expire_cycle(variant.and_then(|one| expire_cycle(plan, one, setting, share)));
+        .with_slabs(Slabs::of(plan, setting, share))
+        .with_headers(header_bytes(plan, setting.size))
+        .with_expire_cycle(expire_cycle(plan, setting, share));
     Some(cache)
 }
 
@@ -152,6 +152,7 @@ fn of_variant(
 /// computed together, because each of them needs deadlines of its own.
 pub(super) fn run(
     plan: &Plan,
+    experiment: &Experiment,
     (traces, patterns): (&Traces, &[String]),
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
@@ -194,7 +195,7 @@ pub(super) fn run(
         });
     }
     Ok(Some(Processed {
-        warnings: lazy_freeing(plan, &requests, caches),
+        warnings: lazy_freeing(experiment, &requests, caches),
         turns,
         end_ms: requests.turns.end_ms(),
         keys: requests.keys(),
@@ -222,12 +223,15 @@ pub(super) fn bytes_for_commands(
     })
 }
 
-fn lazy_freeing(plan: &Plan, requests: &PlanRequests<'_>, caches: &[Simulated]) -> Vec<String> {
+fn lazy_freeing(
+    experiment: &Experiment,
+    requests: &PlanRequests<'_>,
+    caches: &[Simulated],
+) -> Vec<String> {
     let warning = |cache: &Simulated| match cache {
         Simulated::One(index, cache) if cache.counts().evicted > 0 => {
-            let directives =
-                [&plan.directives[..], &plan.variants.get(*index)?.directives].concat();
-            let mut freeing = LazyFreeing::of(requests.sizes.server, &directives);
+            let directives = &experiment.plan(*index).directives;
+            let mut freeing = LazyFreeing::of(requests.sizes.server, directives);
             requests
                 .effects
                 .created()

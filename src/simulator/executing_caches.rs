@@ -1,5 +1,6 @@
 //! Runs a plan in caches that execute its commands. A server cannot move between threads, so each thread keeps its caches.
 
+use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{PoisonError, RwLock};
@@ -44,6 +45,7 @@ struct Done {
 /// Runs all phases of `plan`. There are `settings` settings of caches.
 pub(super) fn run(
     plan: &Plan,
+    experiment: &Experiment,
     (traces, patterns): (&Traces, &[String]),
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
@@ -64,7 +66,7 @@ pub(super) fn run(
             let steps = &steps;
             scope.spawn(move || {
                 work(
-                    (plan, patterns),
+                    (experiment, patterns),
                     server,
                     (caches, settings),
                     steps,
@@ -143,19 +145,18 @@ fn check(done: &Done, memory_bytes: u64) -> Result<(), SimulateError> {
 }
 
 fn work(
-    (plan, patterns): (&Plan, &[String]),
+    (experiment, patterns): (&Experiment, &[String]),
     server: Option<ServerMemory>,
     (caches, settings): (&mut [Simulated], usize),
     steps: &RwLock<Steps>,
     (tasks, done): (&Receiver<Task>, &Sender<Done>),
 ) {
     let executor = |cache: &Simulated| {
-        let variant = match cache {
-            Simulated::One(index, _) => plan.variants.get(*index),
-            Simulated::Lru(..) | Simulated::Optimal(..) => None,
+        let plan = match cache {
+            Simulated::One(index, _) => experiment.plan(*index),
+            Simulated::Lru(..) | Simulated::Optimal(..) => experiment.first(),
         };
-        let own = variant.map_or(&[][..], |variant| &variant.directives);
-        Executor::new(server, &[&plan.directives, own].concat())
+        Executor::new(server, &plan.directives)
     };
     let pattern = classifier(patterns);
     let mut executors: Vec<_> = caches.iter().map(executor).collect();

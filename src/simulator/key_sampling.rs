@@ -8,7 +8,6 @@
 
 use super::counts::Counts;
 use super::setting::{CacheSetting, CacheSize};
-use cachebench_model::plan::Variant;
 use cachebench_model::recording::records::VariantRecord;
 use cachebench_traffic::belady::Use;
 use cachebench_traffic::rng::mix;
@@ -110,12 +109,7 @@ impl KeySampling {
 
     /// Returns a warning if the cache of a variant holds about as many keys as exist. A sample of `sampled` keys does not tell then
     /// whether all keys fit, and repeated requests make a large difference.
-    pub(super) fn doubt(
-        &self,
-        variant: &Variant,
-        setting: CacheSetting,
-        sampled: u64,
-    ) -> Option<String> {
+    pub(super) fn doubt(&self, label: &str, setting: CacheSetting, sampled: u64) -> Option<String> {
         let CacheSize::Keys(room) = self.miniature(setting).size else {
             return None;
         };
@@ -124,9 +118,8 @@ impl KeySampling {
         let distance = room.abs_diff(sampled);
         (distance > 0 && (distance as f64) < error).then(|| {
             format!(
-                "the result for the cache `{}` may be wrong: about {:.0} keys exist, and the sample cannot tell whether all of \
+                "the result for the cache `{label}` may be wrong: about {:.0} keys exist, and the sample cannot tell whether all of \
                  them fit; leave --sample out, or choose a size that differs more from this number",
-                variant.label,
                 sampled as f64 / self.share
             )
         })
@@ -165,9 +158,7 @@ mod tests {
                 parameters: Default::default(),
             };
             let sampling = KeySampling::new(share);
-            sampling
-                .doubt(&Variant::default(), setting, sampled)
-                .is_some()
+            sampling.doubt("", setting, sampled).is_some()
         };
         assert!(is_doubtful(0.01, 143_542, 1_420) && is_doubtful(0.01, 143_542, 1_450));
         assert!(!is_doubtful(0.01, 100_000, 1_450) && !is_doubtful(0.01, 145_000, 1_450));

@@ -27,12 +27,12 @@ mod key_table;
 mod late_writes;
 mod lazy_freeing;
 mod lifetimes;
+pub mod loads;
 pub mod long_run;
 mod lru_curve;
 mod memcached;
 pub mod miniature;
 mod optimal;
-pub mod own_plans;
 mod passes;
 mod plan_requests;
 mod plan_steps;
@@ -75,7 +75,7 @@ pub use unmodelled::buffered_replies;
 use cachebench_model::limits;
 use cachebench_model::plan::following::SurvivalSource;
 use cachebench_model::plan::modes::Mode;
-use cachebench_model::plan::{Plan, SurvivalCsv, Variant};
+use cachebench_model::plan::{Experiment, Plan, SurvivalCsv};
 use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning::Kind;
@@ -119,65 +119,72 @@ struct Turn {
     sampling: KeySampling,
 }
 
-/// Runs `plan` in one simulated cache for each of its variants. `settings` are the caches in the order of the variants. `share` is
+/// Runs the variants of one load, each in a simulated cache. `settings` are the caches in the order of the variants. `share` is
 /// the share of the keys that are simulated, from above 0 to 1: generated traffic is scaled down to it, and a trace is sampled. `command` is recorded as the command line.
 ///
 /// # Errors
 ///
 /// When a trace of the plan is missing or invalid.
 pub fn simulate(
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
     command: Vec<String>,
 ) -> Result<Recording, SimulateError> {
-    with_progress(plan, traces, settings, share, command, &|_| ())
+    with_progress(experiment, traces, settings, share, command, &|_| ())
 }
 
 /// Like [`simulate`]. `progress` is called only if the number of requests is known in advance.
 pub fn with_progress(
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
     command: Vec<String>,
     progress: OnProgress<'_>,
 ) -> Result<Recording, SimulateError> {
-    let mut recording = if share >= 1.0 || !scaled_plan::applies(plan) {
-        run([plan, plan], traces, settings, share, progress)?
+    let mut recording = if share >= 1.0 || !scaled_plan::applies(experiment.first()) {
+        run([experiment, experiment], traces, settings, share, progress)?
     } else {
-        let full = for_scaling(plan);
-        let plans = [&full, &scaled_plan::down(&full, share)];
-        run(plans, traces, settings, share, progress)?
+        let mut full = experiment.clone();
+        full.plans_mut().for_each(prepare_for_scaling);
+        let mut scaled = full.clone();
+        for plan in scaled.plans_mut() {
+            *plan = scaled_plan::down(plan, share);
+        }
+        run([&full, &scaled], traces, settings, share, progress)?
     };
     recording.command = command;
     Ok(recording)
 }
 
-/// Sends the requests of `plan`, which is the `full` one or a scaled-down copy. Of the full one, only a `share` is sampled.
+/// Sends the requests of `experiment`, which is the `full` one or a scaled-down copy. Of the full one, only a `share` is sampled.
 fn run(
-    [full, plan]: [&Plan; 2],
+    [full, experiment]: [&Experiment; 2],
     traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
     progress: OnProgress<'_>,
 ) -> Result<Recording, SimulateError> {
+    let plan = experiment.first();
     let scale = scaled_plan::key_share(plan);
-    check(plan, settings)?;
-    let look = check_traces::look(plan, traces).map_err(SimulateError::Trace)?;
+    experiment
+        .plans()
+        .try_for_each(|plan| check(plan, settings))?;
+    let look = check_traces::look(experiment, traces).map_err(SimulateError::Trace)?;
     let sampling = KeySampling::new(share / scale);
     let miniature = |(index, setting): (usize, &CacheSetting)| {
-        KeySampling::new(share).miniature(room_for_keys(plan, plan.variants.get(index), *setting))
+        KeySampling::new(share).miniature(room_for_keys(experiment.plan(index), *setting))
     };
     let miniatures: Vec<_> = settings.iter().enumerate().map(miniature).collect();
     // The keys of traces belong to no key space, and a sample does not tell the hits of one.
     let has_spaces = sampling.is_exact() && plan.loads().any(|load| load.recorded.is_none());
     let spaces = has_spaces.then_some(&plan.keys.spaces[..]);
-    let rates = passes::closed_loop_rates(full, settings);
-    let rates: Vec<_> = rates.into_iter().map(|rate| rate * scale).collect();
+    let rates = full.plans().map(|plan| closed_loop_rate(plan) * scale);
+    let rates: Vec<_> = rates.collect();
     let passes = Passes {
-        plan,
+        experiment,
         traces,
         settings: &miniatures,
         rates: &rates,
@@ -194,7 +201,7 @@ fn run(
         return Err(SimulateError::NoSizes);
     }
     let mut recording = to_recording::recording(
-        [full, plan],
+        [full, experiment],
         traces,
         settings,
         sampling.share,
@@ -209,8 +216,8 @@ fn run(
             .into_iter()
             .chain(processed.warnings),
     );
-    recording.warn(unmodelled::warnings(plan, settings, &phases, &caches));
-    let clocks = unmodelled::coarse_lru_clocks(plan, settings, &caches);
+    recording.warn(unmodelled::warnings(experiment, settings, &phases, &caches));
+    let clocks = unmodelled::coarse_lru_clocks(experiment, settings, &caches);
     recording.warnings.extend(clocks);
     for (phase, coverage) in &processed.coverage {
         recording
@@ -221,20 +228,18 @@ fn run(
         records.for_each(|record| record.left_out = coverage.counts().map(Portion::of));
     }
     let keys = processed.keys;
-    let variants = plan.variants.iter().zip(settings);
-    let doubts = variants.filter_map(|(variant, one)| sampling.doubt(variant, *one, keys));
+    let variants = experiment.variants.iter().zip(settings);
+    let doubts = variants.filter_map(|(variant, one)| sampling.doubt(&variant.label, *one, keys));
     recording.warn(doubts);
     without_small_samples(recording, settings, KeySampling::new(share))
 }
 
 /// A scaled-down simulation follows its keys however many the workload has, but it has no row for each of them.
-fn for_scaling(plan: &Plan) -> Plan {
-    let mut plan = plan.clone();
+fn prepare_for_scaling(plan: &mut Plan) {
     if plan.unchecked_survival().is_some() {
         (plan.survival.probe, plan.following.source) = (true, SurvivalSource::Workload);
     }
     plan.survival_csv = SurvivalCsv::None;
-    plan
 }
 
 /// Returns for each of the `phases` the counts of all `caches` at its end, as if parallel phases had followed each other. They are
@@ -312,14 +317,14 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     Ok(())
 }
 
-/// Returns `setting` with the memory that the servers of `variant` have for keys: their `maxmemory` minus the memory that they use without any key.
-fn room_for_keys(plan: &Plan, variant: Option<&Variant>, setting: CacheSetting) -> CacheSetting {
+/// Returns `setting` with the memory that the servers of `plan` have for keys: their `maxmemory` minus the memory that they use without any key.
+fn room_for_keys(plan: &Plan, setting: CacheSetting) -> CacheSetting {
     let size = match setting.size {
         CacheSize::Bytes {
             bytes,
             server: Some(server),
         } => CacheSize::Bytes {
-            bytes: bytes.saturating_sub(empty_bytes(plan, variant, server)),
+            bytes: bytes.saturating_sub(empty_bytes(plan, server)),
             server: Some(server),
         },
         other => other,
@@ -327,32 +332,30 @@ fn room_for_keys(plan: &Plan, variant: Option<&Variant>, setting: CacheSetting) 
     CacheSetting { size, ..setting }
 }
 
-/// The memory that the masters of `variant` use without any key.
-fn empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
-    let masters = plan.masters_of(variant);
+/// The memory that the masters of `plan` use without any key.
+fn empty_bytes(plan: &Plan, server: ServerMemory) -> u64 {
+    let masters = plan.masters();
     masters * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS)
-        + topology_bytes(plan, variant, server)
+        + topology_bytes(plan, server)
 }
 
 /// Like [`empty_bytes`], after the last phase. A server keeps statistics of each command that it has seen.
-pub fn final_empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
+pub fn final_empty_bytes(plan: &Plan, server: ServerMemory) -> u64 {
     let statistics = caches::bytes_for_commands(plan, Some(server)).last();
-    empty_bytes(plan, variant, server) + statistics.unwrap_or(0)
+    empty_bytes(plan, server) + statistics.unwrap_or(0)
 }
 
-/// The memory that the masters of `variant` need because they are a cluster or have replicas. Writes fill the replication backlog, and
+/// The memory that the masters of `plan` need because they are a cluster or have replicas. Writes fill the replication backlog, and
 /// it counts against `maxmemory`.
-fn topology_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
-    let masters = plan.masters_of(variant);
-    let target = plan.target_of(variant);
+fn topology_bytes(plan: &Plan, server: ServerMemory) -> u64 {
+    let masters = plan.masters();
+    let target = plan.cache_target();
     let has_replicas = target
         .cluster_size()
         .is_some_and(|(_, replicas)| replicas > 0);
     // The embedded server counts the backlog only if it counts like a real one.
     let has_replicas = has_replicas && server != ServerMemory::Embedded;
-    let written = variant
-        .or(plan.variants.first())
-        .and_then(|variant| directive(plan, variant, "repl-backlog-size"));
+    let written = directive(plan, "repl-backlog-size");
     let usual_mib = if server.name().starts_with("valkey") && target.is_spawned() {
         10
     } else {
@@ -380,7 +383,7 @@ fn without_small_samples(
         .retain(|_| is_kept.next().unwrap_or(true));
     let mut is_kept = refusals.iter().map(Option::is_none);
     recording
-        .plan
+        .experiment
         .variants
         .retain(|_| is_kept.next().unwrap_or(true));
     recording.warn(refusals.into_iter().flatten());

@@ -68,7 +68,6 @@ impl LongRun<'_> {
     }
 
     fn cache(&self, policy: &str, bytes: f64) -> Option<Measured> {
-        let variant = self.plan.variants.first()?;
         let policy = Policy::named(policy).ok()?;
         let Policy::Eviction(eviction) = policy else {
             return None;
@@ -80,12 +79,12 @@ impl LongRun<'_> {
         let setting = CacheSetting {
             policy,
             size,
-            parameters: parameters(self.plan, variant),
+            parameters: parameters(self.plan),
         };
         let cache = SimulatedCache::new(eviction, size, &setting.parameters, self.plan.seed);
         Some(Measured {
             cache: cache
-                .with_expire_cycle(expire_cycle(self.plan, variant, setting, self.share))
+                .with_expire_cycle(expire_cycle(self.plan, setting, self.share))
                 .executing(false),
             pattern_of: Vec::new(),
             counted: vec![SimulatedPattern::default(); 1 << u8::BITS],

@@ -6,10 +6,10 @@ use super::by_key::ByKey;
 use super::counts::Counts;
 use super::segmented_lru::{Item, Limit, SegmentedLru};
 use super::setting::{CacheSetting, CacheSize, Policy};
+use cachebench_model::plan::Plan;
 use cachebench_model::plan::memcached_options::{
     PAGE_BYTES, chunk_sizes, closest_pages, is_extended, item_overhead_bytes,
 };
-use cachebench_model::plan::{Plan, Variant};
 use cachebench_support::lists::applying;
 use cachebench_workload::{self as workload, directive};
 
@@ -58,31 +58,26 @@ pub(super) fn is_memcached(plan: &Plan, setting: CacheSetting) -> bool {
 
 /// Returns memcached's overhead per item, or `None` for another server or a capacity in keys. It applies under every eviction policy,
 /// because otherwise some policies would seem to need less memory for the same items.
-pub(super) fn header_bytes(plan: &Plan, variant: &Variant, size: CacheSize) -> Option<u64> {
+pub(super) fn header_bytes(plan: &Plan, size: CacheSize) -> Option<u64> {
     let is_counted =
         plan.is_on_memcached() && matches!(size, CacheSize::Bytes { server: None, .. });
-    is_counted.then(|| item_overhead_bytes(!is_on(plan, variant, "disable-cas")))
+    is_counted.then(|| item_overhead_bytes(!is_on(plan, "disable-cas")))
 }
 
-fn is_on(plan: &Plan, variant: &Variant, name: &str) -> bool {
-    matches!(directive(plan, variant, name), Some("yes" | "true" | "on"))
+fn is_on(plan: &Plan, name: &str) -> bool {
+    matches!(directive(plan, name), Some("yes" | "true" | "on"))
 }
 
 impl Slabs {
     /// The size in `setting` is that for this `share` of the keys.
-    pub(super) fn of(
-        plan: &Plan,
-        variant: &Variant,
-        setting: CacheSetting,
-        share: f64,
-    ) -> Option<Box<Self>> {
-        let option = |name: &str| directive(plan, variant, name);
+    pub(super) fn of(plan: &Plan, setting: CacheSetting, share: f64) -> Option<Box<Self>> {
+        let option = |name: &str| directive(plan, name);
         let number = |(name, default): (&str, f64)| {
             option(name)
                 .and_then(|text| text.parse().ok())
                 .unwrap_or(default)
         };
-        let is_on = |name| is_on(plan, variant, name);
+        let is_on = |name| is_on(plan, name);
         let limits = LIMITS.map(|[percent, age]| Limit {
             percent: number(percent),
             age_factor: number(age),
@@ -93,7 +88,7 @@ impl Slabs {
             free_chunks: 0.0,
             order: SegmentedLru::new(limits),
         };
-        let servers = plan.masters_of(Some(variant)) as f64;
+        let servers = plan.masters() as f64;
         let (classes, free_pages) = match setting.size {
             _ if !is_memcached(plan, setting) => return None,
             CacheSize::Unlimited => return None,
@@ -184,10 +179,10 @@ impl Slabs {
     }
 
     /// Returns what is not modelled and has a part in these `counts`.
-    pub(super) fn unmodelled(&self, plan: &Plan, variant: &Variant, counts: Counts) -> Vec<String> {
+    pub(super) fn unmodelled(&self, plan: &Plan, counts: Counts) -> Vec<String> {
         let was_full = counts.evicted + counts.rejected > 0;
         let classes = self.classes.iter().filter(|one| one.pages > 0);
-        let moves_pages = directive(plan, variant, AUTOMOVE) != Some("0")
+        let moves_pages = directive(plan, AUTOMOVE) != Some("0")
             && classes.clone().count() > 1
             && classes.clone().any(|one| one.pages > 2);
         let parts = [
@@ -215,11 +210,7 @@ impl Slabs {
                     .iter()
                     .any(|(known, _)| *known == name)
         };
-        let options = plan
-            .directives
-            .iter()
-            .chain(&variant.directives)
-            .map(|one| one.name.as_str());
+        let options = plan.directives.iter().map(|one| one.name.as_str());
         let options = options.filter(|name| {
             was_full && (is_extended(name) || *name == "extended") && !is_followed(name)
         });

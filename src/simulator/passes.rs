@@ -4,18 +4,15 @@ use std::thread;
 
 use super::caches::{self, Simulated};
 use super::key_sampling::KeySampling;
-use super::timing::closed_loop_rate;
 use super::value_sizes::ValueSizes;
-use super::variants::capacity;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
 use super::{by_phase, bytes_of, executing_caches, reading};
-use cachebench_model::plan::{Plan, Space};
+use cachebench_model::plan::{Experiment, Plan, Space};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
-use cachebench_workload::nominal_rate;
 
 pub(super) struct Passes<'a> {
-    pub(super) plan: &'a Plan,
+    pub(super) experiment: &'a Experiment,
     pub(super) traces: &'a Traces,
     pub(super) settings: &'a [CacheSetting],
     /// For each cache, the requests per second of a closed loop.
@@ -31,20 +28,6 @@ pub(super) struct Results {
     /// For each phase, the counts of all caches at its end.
     pub(super) phases: Vec<Vec<Counts>>,
     pub(super) processed: Processed,
-}
-
-/// Returns the [`closed_loop_rate`] of each cache, which does not depend on the other caches.
-pub fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
-    let limits = Vec::from_iter(
-        settings
-            .iter()
-            .map(|setting| capacity(setting.size.reported())),
-    );
-    let rate = |index| {
-        nominal_rate::of_cache(plan, &limits, index)
-            .unwrap_or_else(|| closed_loop_rate(&plan.only_variant(index)))
-    };
-    (0..settings.len()).map(rate).collect()
 }
 
 impl Passes<'_> {
@@ -96,7 +79,9 @@ impl Passes<'_> {
     }
 
     fn executes(&self) -> bool {
-        reading::executes(self.plan, bytes_of(self.settings).1)
+        let (_, is_in_bytes) = bytes_of(self.settings);
+        reading::executes(self.experiment.first(), is_in_bytes)
+            || is_in_bytes && reading::compares_encodings(self.experiment)
     }
 
     fn server(&self, index: usize) -> Option<ServerMemory> {
@@ -117,13 +102,13 @@ impl Passes<'_> {
     fn pass(&self, leader: usize, progress: OnProgress<'_>) -> Result<Results, SimulateError> {
         let plan = &Plan {
             nominal_rate: self.rates.get(leader).copied(),
-            ..self.plan.clone()
+            ..self.experiment.plan(leader).clone()
         };
         let (settings, members, executes) = (self.settings, self.members(leader), self.executes());
         let mut has_ttls = false;
         loop {
             let mut caches = caches::caches(
-                plan,
+                self.experiment,
                 (settings, &members),
                 (self.spaces, self.patterns),
                 (executes, has_ttls),
@@ -135,6 +120,7 @@ impl Passes<'_> {
             let processed = if executes {
                 Some(executing_caches::run(
                     plan,
+                    self.experiment,
                     recorded,
                     all,
                     sizes,
@@ -142,7 +128,15 @@ impl Passes<'_> {
                     progress,
                 )?)
             } else {
-                caches::run(plan, recorded, all, sizes, self.sampling, progress)?
+                caches::run(
+                    plan,
+                    self.experiment,
+                    recorded,
+                    all,
+                    sizes,
+                    self.sampling,
+                    progress,
+                )?
             };
             if let Some(mut processed) = processed {
                 caches::wait_for_end(&mut caches, &mut processed);

@@ -530,9 +530,9 @@ mod tests {
             );
             let plan =
                 cachebench_workload::parse(&format!("phases: [ replay: {{ {replay} }} ]")).unwrap();
-            let sizes = ValueSizes::new(&plan, None, false);
+            let sizes = ValueSizes::new(plan.first(), None, false);
             let traces = Traces::default();
-            let mut source = PlanRequests::new(&plan, &traces, sizes);
+            let mut source = PlanRequests::new(plan.first(), &traces, sizes);
             source.next_turn().unwrap();
             let (mut all, mut chunk) = (Vec::new(), Vec::new());
             while source.read(&mut chunk).is_ok() && !chunk.is_empty() {

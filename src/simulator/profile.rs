@@ -197,7 +197,7 @@ mod tests {
             file.path().display()
         );
         let profile = of(
-            &cachebench_workload::parse(&text).unwrap(),
+            cachebench_workload::parse(&text).unwrap().first(),
             &Traces::default(),
         )
         .unwrap();
@@ -220,7 +220,7 @@ mod tests {
             file.path().display()
         );
         let plan = cachebench_workload::parse(&text).unwrap();
-        assert_eq!(footprint(&plan, &Traces::default(), 1.0).unwrap(), 2);
-        assert_eq!(of(&plan, &Traces::default()).unwrap().keys, 2);
+        assert_eq!(footprint(plan.first(), &Traces::default(), 1.0).unwrap(), 2);
+        assert_eq!(of(plan.first(), &Traces::default()).unwrap().keys, 2);
     }
 }

@@ -267,7 +267,10 @@ mod tests {
             "phases: [ replay: {{ file: '{}', format: twitter, on_miss: set }} ]",
             file.path().display()
         );
-        (file, cachebench_workload::parse(&yaml).unwrap())
+        (
+            file,
+            cachebench_workload::parse(&yaml).unwrap().first().clone(),
+        )
     }
 
     #[test]
@@ -284,6 +287,7 @@ mod tests {
             .map(Policy::Eviction)
             .filter(|policy| !policy.is_of_redis())
             .collect();
+        let mut plan = cachebench_model::plan::Experiment::from(plan);
         let settings = variants::choose(
             &mut plan,
             &traces,
@@ -308,7 +312,7 @@ mod tests {
             })
             .collect();
         for batch_chunks in [1, BATCH_CHUNKS] {
-            let trace = ReadTrace::in_batches(&plan, &traces, &policies, batch_chunks)
+            let trace = ReadTrace::in_batches(plan.first(), &traces, &policies, batch_chunks)
                 .unwrap()
                 .unwrap();
             assert_eq!(trace.simulate(&[50]).unwrap(), expected);

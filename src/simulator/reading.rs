@@ -5,6 +5,7 @@
 
 use super::key_effects::{KeyEffects, has_written_conditions};
 use super::key_forms::KeyForms;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Directive, MEMORY_LIKE, Plan};
 
 /// Whether `plan` replays a log of commands.
@@ -18,13 +19,14 @@ pub(super) fn executes(plan: &Plan, is_in_bytes: bool) -> bool {
     if has_log(plan) || has_written_conditions(plan, &KeyForms::of(plan)) {
         return true;
     }
-    let effects = KeyEffects::of(plan, None);
-    let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
-    let compares_encodings = compared.any(|directive| {
-        Directive::limits_encoding(&directive.name) || directive.name == MEMORY_LIKE
-    }) && effects.created().any(|key| key.type_name != "string");
-    let omissions = effects.omissions;
-    omissions.conditions
-        || omissions.partial_reads
-        || is_in_bytes && (omissions.growth || compares_encodings)
+    let omissions = KeyEffects::of(plan, None).omissions;
+    omissions.conditions || omissions.partial_reads || is_in_bytes && omissions.growth
+}
+
+/// Whether the same collections take other memory in some variants. Only caches that execute commands tell that apart.
+pub(super) fn compares_encodings(experiment: &Experiment) -> bool {
+    let mut compared = experiment.compared_directives();
+    let effects = KeyEffects::of(experiment.first(), None);
+    compared.any(|own| Directive::limits_encoding(&own.name) || own.name == MEMORY_LIKE)
+        && effects.created().any(|key| key.type_name != "string")
 }

@@ -1,5 +1,6 @@
 //! Searches for the smallest cache that meets an objective.
 
+use cachebench_model::plan::Experiment;
 use std::ops::Range;
 
 use super::miniature::warming::MARGIN;
@@ -53,13 +54,18 @@ pub trait SteadyStates {
     /// Computes it with this `effort`, which is [`ROUGH`] or [`EXACT`].
     fn recording(
         &self,
-        plan: &Plan,
+        experiment: &Experiment,
         settings: &[CacheSetting],
         effort: f64,
     ) -> Result<Recording, SimulateError>;
 
     /// Returns how many times as long `phase` must be to reach it.
-    fn warm_up_factor(&self, plan: &Plan, settings: &[CacheSetting], phase: usize) -> Option<f64>;
+    fn warm_up_factor(
+        &self,
+        experiment: &Experiment,
+        settings: &[CacheSetting],
+        phase: usize,
+    ) -> Option<f64>;
 }
 
 /// A cache, with the index of the variant whose directives it has.
@@ -67,7 +73,7 @@ type Probe = (usize, CacheSetting);
 
 /// A search for caches that meet the expectations of a plan.
 pub struct Search<'a> {
-    written: &'a Plan,
+    written: &'a Experiment,
     traces: &'a Traces,
     /// One for each variant.
     settings: &'a [CacheSetting],
@@ -148,7 +154,7 @@ impl Bracket {
 
 impl<'a> Search<'a> {
     pub fn new(
-        written: &'a Plan,
+        written: &'a Experiment,
         traces: &'a Traces,
         settings: &'a [CacheSetting],
         share: Option<f64>,
@@ -166,7 +172,7 @@ impl<'a> Search<'a> {
             warm_up: if is_computed {
                 None
             } else {
-                WarmUp::of(written)
+                WarmUp::of(written.first())
             },
             steady_states,
             is_computed,
@@ -188,20 +194,19 @@ impl<'a> Search<'a> {
     pub fn plan(&self) -> &Plan {
         self.warm_up
             .as_ref()
-            .map_or(self.written, |warm_up| &warm_up.plan)
+            .map_or(self.written.first(), |warm_up| &warm_up.plan)
     }
 
     /// How far the caches are warmed up. It is `None` if the measured traffic stores nothing, so that more of it would not help.
     pub fn state(&self) -> Option<&'static str> {
-        let measured = first_measured(self.written)?;
-        let mut loads = self.written.phases[measured.clone()]
-            .iter()
-            .filter_map(Phase::load);
+        let plan = self.written.first();
+        let measured = first_measured(plan)?;
+        let mut loads = plan.phases[measured.clone()].iter().filter_map(Phase::load);
         match self.warm_up {
             None if self.is_computed => None,
             Some(_) if self.is_warm => Some(STEADY),
             Some(_) => Some(UNSTEADY),
-            None if self.written.starts_empty(measured.start) => Some(COLD),
+            None if plan.starts_empty(measured.start) => Some(COLD),
             None => loads.any(Load::writes).then_some(AS_WRITTEN),
         }
     }
@@ -252,12 +257,12 @@ impl<'a> Search<'a> {
         {
             let (mut sizes, keys) = (
                 round_numbers(1000),
-                count_keys(self.written, self.traces, self.share.unwrap_or(1.0))?,
+                count_keys(self.written.first(), self.traces, self.share.unwrap_or(1.0))?,
             );
             sizes.truncate(sizes.partition_point(|size| *size < 2 * keys) + 1);
             return Ok(sizes);
         }
-        let masters = self.written.masters_of(None);
+        let masters = self.written.first().masters();
         let mut sizes = round_numbers(1024);
         if self.is_computed {
             // A step from 10 to 11 would be far coarser than the result.
@@ -284,10 +289,10 @@ impl<'a> Search<'a> {
         let Some(warm_up) = &mut self.warm_up else {
             return false;
         };
-        let (plan, settings) = with_caches(&warm_up.plan, probes);
+        let (trial, settings) = with_caches(self.written, &warm_up.plan, probes);
         let phases = warm_up.phases.clone();
         let factors =
-            phases.filter_map(|phase| self.steady_states.warm_up_factor(&plan, &settings, phase));
+            phases.filter_map(|phase| self.steady_states.warm_up_factor(&trial, &settings, phase));
         let before = warm_up.requests();
         self.is_warm = factors.reduce(f64::max).is_some_and(|factor| {
             warm_up.lengthen((times * factor).min(growth_max)) || factor <= 1.0
@@ -304,8 +309,9 @@ impl<'a> Search<'a> {
                 .iter()
                 .enumerate()
                 .map(|(variant, bracket)| search.probe(variant, sizes[place(bracket)]));
-            let (plan, settings) = with_caches(search.plan(), &probes.collect::<Vec<_>>());
-            usual_share(&plan, &settings, PASSES)
+            let (trial, settings) =
+                with_caches(search.written, search.plan(), &probes.collect::<Vec<_>>());
+            usual_share(trial.first(), &settings, PASSES)
         };
         self.final_share = self.share;
         if self.is_computed || self.share.is_none() && share_for(self, &brackets) < 1.0 {
@@ -328,7 +334,7 @@ impl<'a> Search<'a> {
         brackets: &mut [Bracket],
         effort: f64,
     ) -> Result<(), SimulateError> {
-        let has_trace = self.written.has_trace();
+        let has_trace = self.written.first().has_trace();
         let parts = if has_trace { PARTS_FOR_TRACES } else { 2 };
         let step = (self.begin)("searching for the smallest cache");
         let passes = sizes.len().max(1).ilog(parts) + 1;
@@ -347,19 +353,20 @@ impl<'a> Search<'a> {
             let probes = tried
                 .iter()
                 .map(|(variant, place)| self.probe(*variant, sizes[*place]));
-            let (plan, settings) = with_caches(self.plan(), &probes.collect::<Vec<_>>());
+            let (trial, settings) =
+                with_caches(self.written, self.plan(), &probes.collect::<Vec<_>>());
             let progress =
                 |share: f64| step(((f64::from(pass) + share) / f64::from(passes)).min(1.0));
             let recording = if self.is_computed {
-                self.steady_states.recording(&plan, &settings, effort)
+                self.steady_states.recording(&trial, &settings, effort)
             } else {
                 let share = self
                     .final_share
-                    .unwrap_or_else(|| usual_share(&plan, &settings, PASSES));
-                with_progress(&plan, self.traces, &settings, share, Vec::new(), &progress)
+                    .unwrap_or_else(|| usual_share(trial.first(), &settings, PASSES));
+                with_progress(&trial, self.traces, &settings, share, Vec::new(), &progress)
             };
             progress(1.0);
-            for ((variant, place), trial) in tried.into_iter().zip(trials(&plan, recording)?) {
+            for ((variant, place), trial) in tried.into_iter().zip(trials(&trial, recording)?) {
                 brackets[variant].narrow(place, &trial);
             }
         }
@@ -379,46 +386,45 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Returns `plan` with a variant for each of the `probes`, and their caches.
-fn with_caches(plan: &Plan, probes: &[Probe]) -> (Plan, Vec<CacheSetting>) {
-    let mut trial = plan.clone();
-    let variants = probes
-        .iter()
-        .enumerate()
-        .map(|(place, (variant, setting))| {
-            let (mut variant, own) = (plan.variants[*variant].clone(), directives(*setting));
-            variant.label = place.to_string();
-            variant
-                .directives
-                .retain(|old| own.iter().all(|new| new.name != old.name));
-            variant.directives.extend(own);
-            variant
-        });
-    trial.variants = variants.collect();
-    for objective in &mut trial.expect {
-        objective.variants = (0..probes.len()).collect();
+/// Returns a variant with the phases of `warmed` for each of the `probes`, and their caches.
+fn with_caches(
+    written: &Experiment,
+    warmed: &Plan,
+    probes: &[Probe],
+) -> (Experiment, Vec<CacheSetting>) {
+    let mut variants = Vec::new();
+    for (place, (index, setting)) in probes.iter().enumerate() {
+        let mut variant = written.variants[*index].clone();
+        variant.label = place.to_string();
+        for directive in directives(*setting) {
+            variant.set_directive(directive);
+        }
+        variant.plan.take_load(warmed);
+        assume_rate(&mut variant.plan, setting.size);
+        variants.push(variant);
     }
-    let settings = Vec::from_iter(probes.iter().map(|(_, setting)| *setting));
-    assume_rate(
-        &mut trial,
-        &Vec::from_iter(settings.iter().map(|setting| setting.size)),
-    );
-    (trial, settings)
+    let settings = probes.iter().map(|(_, setting)| *setting);
+    (Experiment::new(variants), settings.collect())
 }
 
-/// Returns the result of each variant of `plan`.
+/// Returns the result of each variant.
 fn trials(
-    plan: &Plan,
+    experiment: &Experiment,
     recording: Result<Recording, SimulateError>,
 ) -> Result<Vec<Trial>, SimulateError> {
     let mut recording = match recording {
         Err(SimulateError::SampleTooSmall) => {
-            return Ok(plan.variants.iter().map(|_| Trial::default()).collect());
+            return Ok(experiment
+                .variants
+                .iter()
+                .map(|_| Trial::default())
+                .collect());
         }
         other => other?,
     };
+    let plan = experiment.first();
     judge(&mut recording, plan)?;
-    let trials = plan.variants.iter().map(|variant| {
+    let trials = experiment.variants.iter().map(|variant| {
         let record = recording
             .variants
             .iter()

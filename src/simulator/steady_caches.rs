@@ -5,22 +5,19 @@ use super::miniature::Miniature;
 use super::setting::{CacheSetting, CacheSize};
 use super::variants::expire_cycle;
 use super::{empty_bytes, room_for_keys, to_recording};
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::model::Pattern;
 
-pub use super::passes::closed_loop_rates;
-
-/// The miniature of the variant with this index, whose keys take as much memory as on `server`.
+/// The miniature of the cache of `plan`, whose keys take as much memory as on `server`.
 pub fn miniature<'a>(
     plan: &Plan,
-    variant: usize,
     setting: CacheSetting,
     server: Option<ServerMemory>,
     patterns: &'a [Pattern],
 ) -> Miniature<'a> {
-    let variant = plan.variants.get(variant);
     // Expired keys count in the memory even where they take no other key's room.
     let limited = CacheSetting {
         size: if setting.size == CacheSize::Unlimited {
@@ -30,7 +27,7 @@ pub fn miniature<'a>(
         },
         ..setting
     };
-    let mut room = room_for_keys(plan, variant, setting);
+    let mut room = room_for_keys(plan, setting);
     let mut reserved = 0;
     if let CacheSize::Bytes { bytes, server } = &mut room.size {
         reserved = bytes_for_commands(plan, *server).last().unwrap_or(0);
@@ -40,22 +37,21 @@ pub fn miniature<'a>(
         patterns,
         setting: room,
         server,
-        empty_bytes: server.map_or(0, |server| empty_bytes(plan, variant, server) + reserved)
-            as f64,
-        cycle: variant.and_then(|variant| expire_cycle(plan, variant, limited, 1.0)),
+        empty_bytes: server.map_or(0, |server| empty_bytes(plan, server) + reserved) as f64,
+        cycle: expire_cycle(plan, limited, 1.0),
     }
 }
 
 /// Returns the recording of a simulation without requests, in which `complete` has given each variant its results.
 pub fn recording(
-    plan: &Plan,
+    experiment: &Experiment,
     settings: &[CacheSetting],
     complete: &dyn Fn(usize, &mut Repetition),
 ) -> Recording {
-    let nothing = vec![Vec::new(); plan.phases.len()];
+    let nothing = vec![Vec::new(); experiment.first().phases.len()];
     let repetitions = settings.iter().enumerate().map(|(index, setting)| {
         let mut repetition = to_recording::repetition(
-            plan,
+            experiment.plan(index),
             &Default::default(),
             index,
             *setting,
@@ -66,7 +62,13 @@ pub fn recording(
         complete(index, &mut repetition);
         repetition
     });
-    to_recording::of_repetitions(plan.clone(), settings, 1.0, repetitions.collect(), None)
+    to_recording::of_repetitions(
+        experiment.clone(),
+        settings,
+        1.0,
+        repetitions.collect(),
+        None,
+    )
 }
 
 /// Returns a size of the same server as `size`, or `None` if that is unlimited.

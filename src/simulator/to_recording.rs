@@ -1,11 +1,12 @@
 //! Converts the counts of simulated caches to a recording.
 
+use cachebench_model::plan::Experiment;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cache::SimulatedCache;
 use super::caches::Simulated;
 use super::generated_steps::is_executed;
-use super::passes::closed_loop_rates;
+use super::timing::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes, scaled_plan};
 use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
@@ -20,7 +21,7 @@ use cachebench_model::recording::records::{
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
-use cachebench_support::lists::applying;
+use cachebench_support::lists::{applying, distinct};
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;
 use cachebench_traffic::fates::Ending;
@@ -31,10 +32,10 @@ use cachebench_verdicts::gate::expectations;
 use cachebench_workload::eviction::asks_for_memory;
 use cachebench_workload::{directive, warnings_without_server};
 
-/// Creates the recording of `plan`, of which the caches have got the requests of `simulated`. `phases` holds for each phase the counts
+/// Creates the recording of `full`, of which the caches have got the requests of `simulated`. `phases` holds for each phase the counts
 /// of all caches at its end.
 pub(super) fn recording(
-    [plan, simulated]: [&Plan; 2],
+    [full, simulated]: [&Experiment; 2],
     traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
@@ -43,16 +44,25 @@ pub(super) fn recording(
     look: Look,
 ) -> Recording {
     let remarks = look.warnings();
-    let plan = look.add_to(plan.clone());
+    let mut experiment = full.clone();
+    look.add_to(&mut experiment);
     let repetitions = settings.iter().enumerate().map(|(index, setting)| {
-        repetition(simulated, traces, index, *setting, share, phases, caches)
+        repetition(
+            simulated.plan(index),
+            traces,
+            index,
+            *setting,
+            share,
+            phases,
+            caches,
+        )
     });
     let mut repetitions: Vec<_> = repetitions.collect();
-    fit_timelines(&plan, traces, &mut repetitions);
-    let rejected = rejected(&plan, phases);
-    let mut recording = of_repetitions(plan, settings, share, repetitions, rejected);
+    fit_timelines(full.first(), traces, &mut repetitions);
+    let rejected = rejected(full, phases);
+    let mut recording = of_repetitions(experiment, settings, share, repetitions, rejected);
     recording.warnings.splice(..0, remarks);
-    recording.warn(scaled_plan::warning(simulated));
+    recording.warn(scaled_plan::warning(simulated.first()));
     recording.masked()
 }
 
@@ -81,27 +91,30 @@ fn fit_timelines(plan: &Plan, traces: &Traces, repetitions: &mut [Repetition]) {
 
 /// There is one of the `repetitions` for each variant.
 pub(super) fn of_repetitions(
-    mut plan: Plan,
+    mut experiment: Experiment,
     settings: &[CacheSetting],
     share: f64,
     repetitions: Vec<Repetition>,
     warning: Option<String>,
 ) -> Recording {
-    let mut warnings = about_workload(&plan);
-    warnings.extend(without_room(&plan, settings));
-    warnings.extend(left_out(&plan));
+    let mut warnings = about_workload(&experiment);
+    warnings.extend(without_room(&experiment, settings));
+    warnings.extend(left_out(experiment.first()));
     warnings.extend(warning);
-    plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
-    let variants = plan.variants.iter().zip(repetitions);
+    for plan in experiment.plans_mut() {
+        plan.expect.retain(|one| !is_about_speed(one));
+    }
+    let plan = experiment.first();
+    let variants = experiment.variants.iter().zip(repetitions);
     let variants = variants.map(|(variant, repetition)| VariantRecord {
         label: variant.label.clone(),
         directives: variant.directives.clone(),
         repetitions: vec![repetition],
     });
     let variants: Vec<_> = variants.collect();
-    warnings.extend(rate_effects(&plan, settings, &variants));
-    warnings.extend(without_reads(&plan, &variants));
-    let verdicts = expectations::verdicts(&plan, &variants);
+    warnings.extend(rate_effects(&experiment, &variants));
+    warnings.extend(without_reads(plan, &variants));
+    let verdicts = expectations::verdicts(&experiment, &variants);
     let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
         // Where these metrics have no value, a run would have none either, so the expectation fails as in a run.
         let mut all = plan.expect.iter();
@@ -120,7 +133,7 @@ pub(super) fn of_repetitions(
             unknown.join(", ")
         ));
     }
-    let configuration = configuration(&plan, settings, share);
+    let configuration = configuration(&experiment, settings, share);
     Recording {
         schema: SCHEMA.to_owned(),
         cachebench: env!("CARGO_PKG_VERSION").to_owned(),
@@ -137,7 +150,7 @@ pub(super) fn of_repetitions(
         },
         machine: host::machine(),
         expectations,
-        plan,
+        experiment,
         variants,
         warnings: warnings.into_iter().map(with_kind).collect(),
         servers: Vec::new(),
@@ -150,13 +163,16 @@ pub(super) fn of_repetitions(
 
 /// Returns what a comparison with another recording must show: the server whose memory per key counts and the share of the keys
 /// that were simulated. If there is only one cache, its policy and its size follow.
-fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap<String, String> {
+fn configuration(
+    experiment: &Experiment,
+    settings: &[CacheSetting],
+    share: f64,
+) -> BTreeMap<String, String> {
     let mut all = BTreeMap::new();
     if let (Some(server), _) = bytes_of(settings) {
-        let like = plan
-            .variants
-            .iter()
-            .filter_map(|variant| directive(plan, variant, MEMORY_LIKE));
+        let like = experiment
+            .plans()
+            .filter_map(|plan| directive(plan, MEMORY_LIKE));
         let embedded = ServerMemory::Embedded.name();
         let names: BTreeSet<&str> = like
             .map(|name| if name == "none" { embedded } else { name })
@@ -166,7 +182,7 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
             false => Vec::from_iter(names).join(", "),
         };
         all.insert("server".to_owned(), names);
-    } else if plan.is_on_memcached() {
+    } else if experiment.first().is_on_memcached() {
         all.insert("server".to_owned(), "memcached".to_owned());
     }
     if share < 1.0 {
@@ -189,44 +205,49 @@ fn with_kind(text: String) -> Warning {
     }
 }
 
-fn about_workload(plan: &Plan) -> Vec<String> {
-    let mut warnings = warnings_without_server(plan);
+fn about_workload(experiment: &Experiment) -> Vec<String> {
+    let mut warnings = warnings_without_server(experiment);
     // Only a run reads its writes back after a failover, so the warning that it cannot do so does not apply here.
     warnings.retain(|text| !text.starts_with(Plan::NO_READ_BACK));
-    warnings.extend(Mode::Simulate.warnings(plan));
-    warnings.extend(plan.unchecked_survival());
-    warnings
+    warnings.extend(
+        experiment
+            .plans()
+            .flat_map(|plan| Mode::Simulate.warnings(plan)),
+    );
+    warnings.extend(experiment.first().unchecked_survival());
+    distinct(warnings)
 }
 
 /// Returns a warning for each way in which the results depend on a rate that the workload does not give.
-fn rate_effects(
-    plan: &Plan,
-    settings: &[CacheSetting],
-    records: &[VariantRecord],
-) -> BTreeSet<String> {
-    let rates = closed_loop_rates(plan, settings);
+fn rate_effects(experiment: &Experiment, records: &[VariantRecord]) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
-    for ((variant, record), rate) in plan.variants.iter().zip(records).zip(rates) {
+    for (plan, record) in experiment.plans().zip(records) {
         for repetition in &record.repetitions {
-            all.extend(assumed_rate::effects(plan, variant, repetition, rate));
+            all.extend(assumed_rate::effects(
+                plan,
+                repetition,
+                closed_loop_rate(plan),
+            ));
         }
     }
     all
 }
 
 /// Returns a warning if the empty server fills a cache, which then refuses every write.
-fn without_room(plan: &Plan, settings: &[CacheSetting]) -> Option<String> {
-    settings.iter().zip(&plan.variants).find_map(|(setting, variant)| {
-        let needed = crate::empty_bytes(plan, Some(variant), setting.size.server()?);
-        (needed >= setting.size.room()).then(|| {
-            format!(
-                "no key fits into {}, because the server needs {} without any; raise the size, or count only names and values with \
-                 `--memory-like payload`",
-                format::bytes(setting.size.room() as f64),
-                format::bytes(needed as f64)
-            )
+fn without_room(experiment: &Experiment, settings: &[CacheSetting]) -> Option<String> {
+    settings
+        .iter()
+        .zip(experiment.plans())
+        .find_map(|(setting, plan)| {
+            let needed = crate::empty_bytes(plan, setting.size.server()?);
+            (needed >= setting.size.room()).then(|| {
+                format!(
+                    "no key fits into {}, because the server needs {} without any; raise the size",
+                    format::bytes(setting.size.room() as f64),
+                    format::bytes(needed as f64)
+                )
+            })
         })
-    })
 }
 
 /// Returns a warning if there is no result at all, because no key was read and the workload asks for neither survival nor memory.
@@ -240,14 +261,15 @@ fn without_reads(plan: &Plan, records: &[VariantRecord]) -> Option<String> {
 }
 
 /// Returns a warning if caches rejected writes only because the workload does not name an eviction policy.
-fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
+fn rejected(experiment: &Experiment, phases: &[Vec<Counts>]) -> Option<String> {
     let last = phases.last().into_iter().flatten();
-    let is_unnamed = plan.variants.iter().zip(last).any(|(variant, counts)| {
-        counts.rejected > 0 && directive(plan, variant, "maxmemory-policy").is_none()
-    });
+    let is_unnamed = experiment
+        .plans()
+        .zip(last)
+        .any(|(plan, counts)| counts.rejected > 0 && directive(plan, "maxmemory-policy").is_none());
     let text = "writes failed because a full cache without an eviction policy accepts none, like a server with its default \
                 settings; choose a policy, as in --policy allkeys-lru";
-    (is_unnamed && !plan.is_on_memcached()).then(|| text.to_owned())
+    (is_unnamed && !experiment.first().is_on_memcached()).then(|| text.to_owned())
 }
 
 /// Returns a warning for the commands that a simulation does not execute, and for the expectations that it does not check.
@@ -259,10 +281,6 @@ fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
             operations.any(|one| !is_executed(one)),
             "commands that the embedded server cannot execute, such as those of modules, EVALSHA and FCALL, were simulated as reads, \
              writes or deletions of a whole value, as their `effect` says; use `cachebench run` if they do more",
-        ),
-        (
-            plan.expect.iter().any(|one| one.variants.is_empty()),
-            "expectations for variants that --policy or --capacity have replaced were not checked; leave these options out",
         ),
         (
             plan.expect.iter().any(is_about_speed),
@@ -319,9 +337,10 @@ pub(super) fn repetition(
         Simulated::One(number, cache) if *number == index => Some(cache),
         _ => None,
     });
-    let empty = setting.size.server().map_or(0, |server| {
-        empty_bytes(plan, plan.variants.get(index), server)
-    });
+    let empty = setting
+        .size
+        .server()
+        .map_or(0, |server| empty_bytes(plan, server));
     // Scaled up, a moment in a sample of the keys would be mostly chance.
     let timelines = caches
         .iter()

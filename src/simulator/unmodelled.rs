@@ -1,12 +1,13 @@
 //! Names what a server does and a simulated cache does not, where that can change the results of this simulation.
 
+use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 
 use super::caches::Simulated;
 use super::memcached::is_memcached;
 use super::timing::in_flight;
 use super::{CacheSetting, CacheSize, Counts, room_for_keys};
-use cachebench_model::plan::{Load, Phase, Plan};
+use cachebench_model::plan::{Load, Phase};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::words;
 
@@ -15,12 +16,13 @@ const LOST_SHARE_MAX: f64 = 0.015;
 
 /// `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn warnings(
-    plan: &Plan,
+    experiment: &Experiment,
     settings: &[CacheSetting],
     phases: &[Vec<Counts>],
     caches: &[Simulated],
 ) -> Vec<String> {
-    let mut all = Vec::from_iter(of_memcached(plan, caches));
+    let plan = experiment.first();
+    let mut all = Vec::from_iter(of_memcached(experiment, caches));
     if plan.is_on_memcached() && !settings.iter().all(|one| is_memcached(plan, *one)) {
         let text = "only the policies `lru` and `noeviction` without --memory-like have the slab classes and queues of memcached, so the other \
                     results are not its own";
@@ -29,13 +31,12 @@ pub(super) fn warnings(
     let start = vec![Counts::default(); settings.len()];
     let befores = std::iter::once(&start).chain(phases);
     for (phase, (before, after)) in plan.phases.iter().zip(befores.zip(phases)) {
-        let caches = plan
-            .variants
-            .iter()
+        let caches = experiment
+            .plans()
             .zip(settings)
             .zip(before.iter().zip(after));
-        let evicting = caches.filter_map(|((variant, setting), (before, after))| {
-            let size = room_for_keys(plan, Some(variant), *setting).size;
+        let evicting = caches.filter_map(|((own, setting), (before, after))| {
+            let size = room_for_keys(own, *setting).size;
             evicting_reply_bytes(phase.load()?, size, before, after)
         });
         all.extend(evicting.max().map(|bytes| of_replies(phase, bytes)));
@@ -45,7 +46,7 @@ pub(super) fn warnings(
 
 /// A simulation starts at a full second of the LRU clock, and a server at any moment. That matters if keys stay for about a second.
 pub(super) fn coarse_lru_clocks(
-    plan: &Plan,
+    experiment: &Experiment,
     settings: &[CacheSetting],
     caches: &[Simulated],
 ) -> Vec<Warning> {
@@ -62,7 +63,7 @@ pub(super) fn coarse_lru_clocks(
             "{finding}, and the result of a server depends on the moment within a second at which the load starts. Check that the \
              rate of requests is that of your application"
         );
-        let variant = plan.variants.get(*index)?;
+        let variant = experiment.variants.get(*index)?;
         Some(Warning::new(Kind::CoarseLruClock, text).at(&variant.label, None))
     };
     caches.iter().filter_map(warning).collect()
@@ -127,13 +128,13 @@ fn evicting_reply_bytes(
     displaces_keys(replies, free as f64, bytes).then_some(replies as u64)
 }
 
-fn of_memcached(plan: &Plan, caches: &[Simulated]) -> Option<String> {
+fn of_memcached(experiment: &Experiment, caches: &[Simulated]) -> Option<String> {
     let parts = caches.iter().filter_map(|cache| match cache {
-        Simulated::One(index, cache) => Some(cache.slabs()?.unmodelled(
-            plan,
-            plan.variants.get(*index)?,
-            cache.counts(),
-        )),
+        Simulated::One(index, cache) => Some(
+            cache
+                .slabs()?
+                .unmodelled(experiment.plan(*index), cache.counts()),
+        ),
         Simulated::Lru(..) | Simulated::Optimal(..) => None,
     });
     let parts = Vec::from_iter(parts.flatten().collect::<BTreeSet<_>>());

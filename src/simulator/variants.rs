@@ -14,7 +14,10 @@ use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
 use super::to_recording::directives;
-use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
+use cachebench_model::plan::experiment::SEPARATOR;
+use cachebench_model::plan::{
+    Capacity, ComparedValue, Dimension, Directive, Experiment, MEMORY_LIKE, Plan, Variant,
+};
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
@@ -26,7 +29,7 @@ use cachebench_workload::{POLICY, directive, nominal_rate};
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
 
-/// Returns the caches to simulate, and makes them the variants of `plan`. They are those that the workload describes, in which
+/// Returns the caches to simulate, and makes them the variants of `experiment`, which has one load. They are those that the workload describes, in which
 /// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are
 /// shares of the number of keys, unless the workload has expectations or asks how much memory it needs. `share` is the share of the
 /// keys that are simulated.
@@ -35,28 +38,21 @@ const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
 ///
 /// When a variant has a policy or a memory limit that cannot be simulated, or a trace whose keys must be counted cannot be read.
 pub fn choose(
-    plan: &mut Plan,
+    experiment: &mut Experiment,
     traces: &Traces,
     server: Option<ServerMemory>,
     policies: &[Policy],
     sizes: &[CacheSize],
     share: f64,
 ) -> Result<Vec<CacheSetting>, SimulateError> {
-    // One simulation has one load. `own_plans::for_each` simulates each compared one.
-    plan.compared = None;
-    let mut written = of_workload(plan, server)?;
+    let plan = experiment.first();
+    let mut written = of_workload(experiment, server)?;
     let is_limited = written.iter().any(|one| one.size != CacheSize::Unlimited);
     let mut sizes = sizes.to_vec();
     if sizes.is_empty() && !is_limited {
         if asks_for_memory(plan) && server.is_some() && !policies.contains(&Policy::Belady) {
-            let unlimited = |variant| {
-                size(
-                    Capacity::Bytes(UNLIMITED_BYTES),
-                    server_of(plan, variant, server),
-                )
-            };
-            for (setting, variant) in written.iter_mut().zip(&plan.variants) {
-                setting.size = unlimited(variant);
+            for (setting, plan) in written.iter_mut().zip(experiment.plans()) {
+                setting.size = size(Capacity::Bytes(UNLIMITED_BYTES), server_of(plan, server));
             }
             if !policies.is_empty() {
                 sizes.push(size(Capacity::Bytes(UNLIMITED_BYTES), server));
@@ -68,46 +64,33 @@ pub fn choose(
     if policies.is_empty() && sizes.is_empty() {
         return Ok(written);
     }
-    if !sizes.is_empty() {
-        assume_rate(plan, &sizes);
-    }
-    let chosen = combine(plan, server, policies, &sizes)?;
-    let labels = labels(&chosen);
-    let (settings, variants): (Vec<_>, Vec<_>) = chosen.into_iter().unzip();
-    let variants = labels.into_iter().zip(variants);
-    let variants = variants.map(|(label, variant)| Variant { label, ..variant });
-    let before = std::mem::replace(&mut plan.variants, variants.collect());
-    for expectation in &mut plan.expect {
-        expectation.variants = matching(&expectation.variants, &before, &plan.variants);
-    }
+    let chosen = combine(experiment, server, policies, &sizes)?;
+    let (settings, mut variants): (Vec<_>, Vec<_>) = chosen.into_iter().unzip();
+    move_expectations(experiment, &mut variants);
+    relabel(&settings, &mut variants);
+    experiment.variants = variants;
     Ok(settings)
 }
 
-/// Whether `plan` compares loads, such as TTLs, and no directives. Sizes that
-/// nobody has asked for would hide the answer.
-pub fn compares_without_sizes(plan: &Plan) -> bool {
-    plan.has_own_plans()
-        && plan.variants.len() > 1
-        && !asks_for_memory(plan)
-        && plan
-            .variants
-            .iter()
-            .all(|variant| variant.directives.is_empty())
+/// Whether `experiment` compares loads, such as TTLs, and no directives. Sizes that nobody has asked for would hide the answer.
+pub fn compares_without_sizes(experiment: &Experiment) -> bool {
+    experiment.compares_loads()
+        && experiment.variants.len() > 1
+        && !asks_for_memory(experiment.first())
+        && experiment.compared_directives().next().is_none()
 }
 
-/// Gives `plan` the rate that a run with these `sizes` assumes.
-pub(super) fn assume_rate(plan: &mut Plan, sizes: &[CacheSize]) {
-    if !plan.has_given_rate() {
-        let rate =
-            nominal_rate::for_caches(plan, sizes.iter().map(|size| capacity(size.reported())));
-        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+/// Gives `plan` the rate that a run with a cache of this `size` assumes.
+pub(super) fn assume_rate(plan: &mut Plan, size: CacheSize) {
+    if !plan.has_given_rate() && plan.nominal_rate.is_some() {
+        plan.nominal_rate = Some(nominal_rate::for_cache(plan, capacity(size.reported())));
     }
 }
 
-/// Returns all combinations of `sizes`, the variants of `plan` and `policies`, each with its variant. An empty list stands for
+/// Returns all combinations of `sizes`, the variants of `experiment` and `policies`, each with its variant. An empty list stands for
 /// the values in the workload.
 fn combine(
-    plan: &Plan,
+    experiment: &Experiment,
     server: Option<ServerMemory>,
     policies: &[Policy],
     sizes: &[CacheSize],
@@ -118,37 +101,42 @@ fn combine(
         _ => false,
     };
     // As in a workload, a size implies a policy that evicts. memcached has only one.
-    let implied = if plan.is_on_memcached() {
+    let implied = if experiment.first().is_on_memcached() {
         Policy::LRU
     } else {
         Policy::named(workload::USUAL_POLICY).map_err(SimulateError::Directive)?
     };
-    let mut chosen = Vec::new();
+    let mut chosen: Vec<(CacheSetting, Variant)> = Vec::new();
     for size in or_none(sizes) {
-        for variant in &plan.variants {
-            let mut kept = variant.clone();
-            kept.directives.retain(|one| !is_replaced(one));
-            let written = of_variant(plan, &kept, server)?;
-            let own = directive(plan, &kept, POLICY).map_or(implied, |_| written.policy);
+        for mut kept in experiment.variants.iter().cloned() {
+            kept.directives.retain(|directive| !is_replaced(directive));
+            kept.plan
+                .directives
+                .retain(|directive| !is_replaced(directive));
+            let written = of_plan(&kept.plan, server)?;
+            let own = directive(&kept.plan, POLICY).map_or(implied, |_| written.policy);
+            let size =
+                size.map(|size| self::size(capacity(size), server_of(&kept.plan, size.server())));
+            if let Some(size) = size {
+                assume_rate(&mut kept.plan, size);
+            }
             for policy in or_none(policies) {
+                let policy = policy.unwrap_or(own);
                 let setting = CacheSetting {
-                    policy: policy.unwrap_or(own),
-                    size: size.map_or(written.size, |size| {
-                        self::size(capacity(size), server_of(plan, variant, size.server()))
-                    }),
-                    parameters: policy.unwrap_or(own).directives(parameters(plan, &kept)),
+                    policy,
+                    size: size.unwrap_or(written.size),
+                    parameters: policy.directives(parameters(&kept.plan)),
                 };
-                let mut all = kept.directives.clone();
-                let is_new =
-                    |one: &Directive| !kept.directives.iter().any(|own| own.name == one.name);
-                all.extend(directives(setting).into_iter().filter(is_new));
-                let variant = Variant {
-                    directives: all,
-                    masters: kept.masters,
-                    replicas: kept.replicas,
-                    ..Variant::default()
+                let mut variant = kept.clone();
+                for new in directives(setting) {
+                    if kept.directives.iter().all(|own| own.name != new.name) {
+                        variant.set_directive(new);
+                    }
+                }
+                let is_known = |(other, known): &(CacheSetting, Variant)| {
+                    *other == setting && differences(known) == differences(&variant)
                 };
-                if !chosen.contains(&(setting, variant.clone())) {
+                if !chosen.iter().any(is_known) {
                     chosen.push((setting, variant));
                 }
             }
@@ -165,46 +153,49 @@ fn or_none<T: Copy>(values: &[T]) -> Vec<Option<T>> {
     }
 }
 
-/// Returns the indices of the variants in `after` to which an expectation applies that named the variants `named` in `before`. An
-/// expectation for all variants applies to all new ones.
-fn matching(named: &[usize], before: &[Variant], after: &[Variant]) -> Vec<usize> {
-    let is_in = |old: &Variant, new: &Variant| {
-        let of_new = differences(new);
-        differences(old).iter().all(|one| of_new.contains(one))
-    };
-    let named_variants = named.iter().filter_map(|index| before.get(*index));
-    let applies = |new: &Variant| {
-        named.len() == before.len() || named_variants.clone().any(|old| is_in(old, new))
-    };
-    let all = after.iter().enumerate();
-    all.filter(|(_, new)| applies(new))
-        .map(|(index, _)| index)
-        .collect()
+/// Lets each expectation of `written` apply to those of the new `variants` that have all settings of a variant that it names.
+fn move_expectations(written: &Experiment, variants: &mut [Variant]) {
+    for index in 0..written.first().expect.len() {
+        let named = written.expected_in(index);
+        let applies = |new: &Variant| {
+            let own = differences(new);
+            let mut settings = named.iter().map(|old| differences(&written.variants[*old]));
+            named.len() == written.variants.len()
+                || settings.any(|settings| settings.iter().all(|setting| own.contains(setting)))
+        };
+        if !named.is_empty() && !variants.iter().any(applies) {
+            let text = "expectations for variants that --policy or --capacity have replaced were not checked; leave these options out";
+            variants[0].plan.warnings.push(text.to_owned());
+        }
+        for variant in &mut *variants {
+            variant.plan.expect[index].is_for_other_variants = !applies(variant);
+        }
+    }
 }
 
-/// Returns a cache for each variant of `plan`, with the policy, the memory limit and the parameters that its directives set.
+/// Returns a cache for each variant, with the policy, the memory limit and the parameters that its directives set.
 ///
 /// # Errors
 ///
 /// When a variant has a policy or a memory limit that cannot be simulated.
 pub fn of_workload(
-    plan: &Plan,
+    experiment: &Experiment,
     server: Option<ServerMemory>,
 ) -> Result<Vec<CacheSetting>, SimulateError> {
-    let variants = plan.variants.iter();
-    variants
-        .map(|variant| of_variant(plan, variant, server))
+    experiment
+        .plans()
+        .map(|plan| of_plan(plan, server))
         .collect()
 }
 
-/// Returns the caches that the simulation in `recording` has had for the variants of `plan`, which is its plan or one of its own plans.
-/// Gives `plan` the rate that this release assumes for them. Where no real server's memory was counted, that of `current` is.
+/// Returns the caches that the simulation in `recording` has had for the variants of one of its loads.
+/// Gives their plans the rate that this release assumes for them. Where no real server's memory was counted, that of `current` is.
 ///
 /// # Errors
 ///
 /// When a variant has a policy that this release does not know.
 pub fn of_recording(
-    plan: &mut Plan,
+    experiment: &mut Experiment,
     recording: &Recording,
     current: &Recording,
 ) -> Result<Vec<CacheSetting>, SimulateError> {
@@ -212,13 +203,14 @@ pub fn of_recording(
         let names = recording.server.configuration.get("server")?;
         names.split(", ").find_map(ServerMemory::named)
     };
+    let plan = experiment.first();
     let server = match server_in(recording) {
         _ if plan.is_on_memcached() => None,
         // Earlier releases counted in these ways by default.
         None | Some(ServerMemory::Embedded) => server_in(current),
         named => named,
     };
-    let limits = plan.variants.iter().map(|variant| {
+    let limits = experiment.variants.iter().map(|variant| {
         let record = recording
             .variants
             .iter()
@@ -242,39 +234,28 @@ pub fn of_recording(
     {
         limits.fill(Capacity::Bytes(UNLIMITED_BYTES));
     }
-    let mut settings = of_workload(plan, server)?;
-    for ((setting, variant), limit) in settings.iter_mut().zip(&plan.variants).zip(limits) {
-        setting.size = size(limit, server_of(plan, variant, server));
+    let mut settings = of_workload(experiment, server)?;
+    for ((setting, plan), limit) in settings.iter_mut().zip(experiment.plans_mut()).zip(limits) {
+        setting.size = size(limit, server_of(plan, server));
+        assume_rate(plan, setting.size);
     }
-    assume_rate(
-        plan,
-        &settings
-            .iter()
-            .map(|setting| setting.size)
-            .collect::<Vec<_>>(),
-    );
     Ok(settings)
 }
 
-fn of_variant(
-    plan: &Plan,
-    variant: &Variant,
-    server: Option<ServerMemory>,
-) -> Result<CacheSetting, SimulateError> {
-    let capacity =
-        workload::eviction::total_limit(plan, variant).map_err(SimulateError::Directive)?;
-    let policy = Policy::named(workload::eviction::policy(plan, variant))
-        .map_err(SimulateError::Directive)?;
+fn of_plan(plan: &Plan, server: Option<ServerMemory>) -> Result<CacheSetting, SimulateError> {
+    let capacity = workload::eviction::total_limit(plan).map_err(SimulateError::Directive)?;
+    let policy =
+        Policy::named(workload::eviction::policy(plan)).map_err(SimulateError::Directive)?;
     Ok(CacheSetting {
         policy,
-        size: size(capacity, server_of(plan, variant, server)),
-        parameters: policy.directives(parameters(plan, variant)),
+        size: size(capacity, server_of(plan, server)),
+        parameters: policy.directives(parameters(plan)),
     })
 }
 
 /// The directives that tune the eviction policy of a variant.
-pub fn parameters(plan: &Plan, variant: &Variant) -> PolicyParameters {
-    let directive = |name: &str| directive(plan, variant, name);
+pub fn parameters(plan: &Plan) -> PolicyParameters {
+    let directive = |name: &str| directive(plan, name);
     PolicyParameters {
         samples: number(directive("maxmemory-samples"), 5),
         lfu_log_factor: number(directive("lfu-log-factor"), 10),
@@ -284,30 +265,21 @@ pub fn parameters(plan: &Plan, variant: &Variant) -> PolicyParameters {
 }
 
 /// Returns the server whose memory counts in a variant: that of its directive `memory-like`, or else `server`.
-pub fn server_of(
-    plan: &Plan,
-    variant: &Variant,
-    server: Option<ServerMemory>,
-) -> Option<ServerMemory> {
-    let like = directive(plan, variant, MEMORY_LIKE);
+pub fn server_of(plan: &Plan, server: Option<ServerMemory>) -> Option<ServerMemory> {
+    let like = directive(plan, MEMORY_LIKE);
     like.and_then(ServerMemory::named).or(server)
 }
 
 /// Returns the expire cycle of a variant's cache, if it stands for a server. `share` is the share of the keys that are simulated.
-pub(super) fn expire_cycle(
-    plan: &Plan,
-    variant: &Variant,
-    setting: CacheSetting,
-    share: f64,
-) -> Option<Cycle> {
-    let directive = |name: &str| directive(plan, variant, name);
+pub(super) fn expire_cycle(plan: &Plan, setting: CacheSetting, share: f64) -> Option<Cycle> {
+    let directive = |name: &str| directive(plan, name);
     let is_server = setting.policy.is_of_redis() || setting.size.server().is_some();
     // Without a limit, the memory of expired keys is missed by no other key.
     (is_server && !memcached::is_memcached(plan, setting) && setting.size != CacheSize::Unlimited)
         .then(|| Cycle {
             period_ms: 1000 / number(directive("hz"), 1000 / Cycle::USUAL.period_ms).clamp(1, 500),
             effort: number(directive("active-expire-effort"), Cycle::USUAL.effort),
-            per_period: share * plan.masters_of(Some(variant)) as f64,
+            per_period: share * plan.masters() as f64,
         })
 }
 
@@ -364,44 +336,47 @@ fn rounded(size: CacheSize) -> String {
     }
 }
 
-/// The directives of a variant, and its numbers of nodes in the same form.
-fn differences(variant: &Variant) -> Vec<Directive> {
-    let nodes = [("masters", variant.masters), ("replicas", variant.replicas)];
-    let nodes = nodes.into_iter().filter_map(|(name, count)| {
-        let (name, value) = (name.to_owned(), count?.to_string());
-        Some(Directive { name, value })
-    });
-    nodes.chain(variant.directives.clone()).collect()
+/// The compared directives of a variant and its compared numbers of nodes, each as its name and its value.
+fn differences(variant: &Variant) -> Vec<String> {
+    let nodes = variant.values.iter();
+    let nodes = nodes.filter(|value| ["masters", "replicas"].contains(&value.name.as_str()));
+    let directives = variant.directives.iter();
+    let directives = directives.map(|directive| format!("{} {}", directive.name, directive.value));
+    nodes
+        .map(|value| value.label.clone())
+        .chain(directives)
+        .collect()
 }
 
-/// Returns the labels of variants: what differs between them.
-fn labels(all: &[(CacheSetting, Variant)]) -> Vec<String> {
+/// Labels the variants by their load and by what differs between their caches. That becomes one dimension.
+fn relabel(settings: &[CacheSetting], variants: &mut [Variant]) {
+    let all = || settings.iter().zip(&*variants);
     // A size that only follows from the number of masters says nothing new.
-    let has_sizes = all.iter().any(|(setting, variant)| {
-        let mut alike = all
-            .iter()
-            .filter(|(_, other)| other.masters == variant.masters);
-        alike.any(|(other, _)| capacity(other.size) != capacity(setting.size))
+    let has_sizes = all().any(|(setting, variant)| {
+        all().any(|(other, alike)| {
+            alike.plan.masters() == variant.plan.masters()
+                && capacity(other.size) != capacity(setting.size)
+        })
     });
-    let all = Vec::from_iter(
-        all.iter()
-            .map(|(setting, variant)| (*setting, differences(variant))),
-    );
-    let has_policies = all.iter().any(|(one, _)| one.policy != all[0].0.policy);
-    let is_common = |one: &Directive| all.iter().all(|(_, directives)| directives.contains(one));
-    let label = |(setting, directives): &(CacheSetting, Vec<Directive>)| {
-        let others = directives
-            .iter()
-            .filter(|one| one.name != POLICY && one.name != "maxmemory");
-        let others = others.filter(|one| !is_common(one));
-        let mut parts: Vec<_> = others
-            .map(|one| format!("{} {}", one.name, one.value))
-            .collect();
+    let caches: Vec<_> = all()
+        .map(|(setting, variant)| (*setting, differences(variant)))
+        .collect();
+    let has_policies = caches
+        .iter()
+        .any(|(other, _)| other.policy != caches[0].0.policy);
+    let is_telling = |part: &String| {
+        let name = part.split(' ').next().unwrap_or_default();
+        ![POLICY, "maxmemory"].contains(&name)
+            && caches.iter().any(|(_, others)| !others.contains(part))
+    };
+    for (setting, variant) in settings.iter().zip(variants) {
+        let mut parts = differences(variant);
+        parts.retain(is_telling);
         if has_policies || !has_sizes && parts.is_empty() {
             parts.insert(0, setting.policy.text());
         }
         if has_sizes {
-            let is_ambiguous = all.iter().any(|(other, _)| {
+            let is_ambiguous = caches.iter().any(|(other, _)| {
                 capacity(other.size) != capacity(setting.size)
                     && rounded(other.size) == rounded(setting.size)
             });
@@ -411,9 +386,16 @@ fn labels(all: &[(CacheSetting, Variant)]) -> Vec<String> {
                 rounded(setting.size)
             });
         }
-        parts.join(" / ")
-    };
-    all.iter().map(label).collect()
+        variant
+            .values
+            .retain(|value| Dimension::is_of_the_load(&value.name));
+        variant.values.push(ComparedValue {
+            name: if has_sizes { "maxmemory" } else { POLICY }.to_owned(),
+            label: parts.join(SEPARATOR),
+            number: None,
+        });
+        variant.label = variant.label_with(|_| true);
+    }
 }
 
 #[cfg(test)]
@@ -445,8 +427,10 @@ expect:
             .collect();
         let sizes: Vec<_> = sizes.iter().copied().map(CacheSize::Keys).collect();
         let settings = choose(&mut plan, &Traces::default(), None, &policies, &sizes, 1.0).unwrap();
-        let labels = plan.variants.into_iter().map(|one| one.label).collect();
-        let expected = plan.expect.into_iter().map(|one| one.variants).collect();
+        let labels = plan.labels().into_iter().map(str::to_owned).collect();
+        let expected = (0..plan.first().expect.len())
+            .map(|index| plan.expected_in(index))
+            .collect();
         (settings, labels, expected)
     }
 
@@ -466,8 +450,8 @@ expect:
         )
         .unwrap();
         let variants = plan.variants.iter();
-        let masters = Vec::from_iter(variants.map(|one| (one.label.as_str(), one.masters)));
-        assert_eq!(masters, [("masters 6", Some(6)), ("masters 12", Some(12))]);
+        let masters = Vec::from_iter(variants.map(|one| (one.label.as_str(), one.plan.masters())));
+        assert_eq!(masters, [("masters 6", 6), ("masters 12", 12)]);
     }
 
     #[test]
@@ -493,7 +477,7 @@ expect:
             let recording =
                 simulate(&plan, &Traces::default(), &settings, 1.0, Vec::new()).unwrap();
             assert_eq!(
-                of_recording(&mut recording.plan.clone(), &recording, &recording).unwrap(),
+                of_recording(&mut recording.experiment.clone(), &recording, &recording).unwrap(),
                 settings
             );
         }

@@ -246,7 +246,8 @@ mod tests {
     fn a_warm_up_grows_in_powers_of_two_up_to_its_limit() {
         let yaml = "keys: 100\nphases: [ read: { keys: uniform, on_miss: set, count: 1000 } ]";
         let found = [0.3, 5.0, 1e9].map(|factor| {
-            let mut warm_up = WarmUp::of(&cachebench_workload::parse(yaml).unwrap()).unwrap();
+            let mut warm_up =
+                WarmUp::of(cachebench_workload::parse(yaml).unwrap().first()).unwrap();
             (warm_up.lengthen(factor), warm_up.requests())
         });
         assert_eq!(found, [(true, 1000), (true, 8000), (false, 131_072_000)]);
@@ -271,7 +272,7 @@ mod tests {
         ] {
             let plan =
                 cachebench_workload::parse(&format!("keys: 100\nphases: [ {phases} ]")).unwrap();
-            let found = WarmUp::of(&plan).map(|warm_up| {
+            let found = WarmUp::of(plan.first()).map(|warm_up| {
                 (
                     warm_up.phases.clone(),
                     warm_up.plan.phases.len(),

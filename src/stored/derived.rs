@@ -1,23 +1,23 @@
 //! Completes the plan of a recording with what this release derives from a workload, whatever the version of the file is.
 
 use crate::labels;
-use cachebench_model::plan::Plan;
 use cachebench_model::plan::following::SurvivalSource;
 use cachebench_model::plan::metric::AnyMetric;
+use cachebench_model::plan::{Experiment, Plan};
 use cachebench_workload::expression;
 
 /// `behaviour` is that of the release which has measured the recording. A plan that this release has checked stays as it is.
-pub(crate) fn complete(whole: &mut Plan, behaviour: u32) {
-    let later_labels = labels::later_labels(whole, behaviour);
-    whole.change_all(|plan| {
+pub(crate) fn complete(experiment: &mut Experiment, behaviour: u32) {
+    let later_labels = labels::later_labels(experiment, behaviour);
+    experiment.later_labels.extend(later_labels);
+    for plan in experiment.plans_mut() {
         // Metrics can name the implied groups, and can imply the check of survival.
         plan.imply_groups();
         read_metrics_from_texts(plan);
         if plan.following.source != SurvivalSource::Implied {
             plan.imply_survival();
         }
-        plan.later_labels.extend(later_labels.clone());
-    });
+    }
 }
 
 /// Replaces each metric of a phase that the plan does not have with the metric that its text names. An expectation whose text cannot be

@@ -2,25 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use cachebench_model::plan::compared::{Dimension, SEPARATOR};
-use cachebench_model::plan::{Plan, Target};
+use cachebench_model::plan::experiment::{Dimension, SEPARATOR};
+use cachebench_model::plan::{Experiment, Target, Variant};
 use cachebench_model::stats::format;
 use cachebench_support::mask::MASK;
 
 /// No later behaviour has any of these labels.
 const LAST_BEHAVIOUR: u32 = 8;
 
-pub(crate) fn later_labels(plan: &Plan, behaviour: u32) -> BTreeMap<String, String> {
+pub(crate) fn later_labels(experiment: &Experiment, behaviour: u32) -> BTreeMap<String, String> {
     let mut later = BTreeMap::new();
     if behaviour > LAST_BEHAVIOUR {
         return later;
     }
-    let labels = plan.variant_labels();
-    for (index, label) in labels.iter().enumerate() {
+    let labels = experiment.labels();
+    for variant in &experiment.variants {
+        let label = &variant.label;
         let renamed = with_unit(label)
             .or_else(|| without_default_size(label, &labels))
-            .or_else(|| masked(label, plan, index));
-        later.extend(renamed.map(|renamed| ((*label).to_owned(), renamed)));
+            .or_else(|| masked(variant));
+        later.extend(renamed.map(|renamed| (label.clone(), renamed)));
     }
     later
 }
@@ -53,17 +54,17 @@ fn keys_in(label: &str, load: &str) -> Option<u64> {
 }
 
 /// The label of a spawned program had the secrets of its command line.
-fn masked(label: &str, plan: &Plan, variant: usize) -> Option<String> {
-    let own = plan.of_variant(variant);
+fn masked(variant: &Variant) -> Option<String> {
+    let Variant {
+        label, plan: own, ..
+    } = variant;
     let (Target::Spawn { program } | Target::SpawnCluster { program, .. }) = &own.target else {
         return None;
     };
     let line = own
         .spawn_command
         .line(&program.file_name()?.to_string_lossy());
-    let target = plan
-        .matrix()
-        .label(variant, |dimension| dimension.name == Dimension::TARGET);
+    let target = variant.label_with(|name| name == Dimension::TARGET);
     if target.is_empty() || label.contains(MASK) || !line.contains(MASK) {
         return None;
     }
@@ -96,8 +97,7 @@ mod tests {
         let today = plan.variants[0].label.clone();
         let mut early = plan;
         let unmasked = "proxy --password hunter2 -p {port}";
-        let compared = std::sync::Arc::make_mut(early.compared.as_mut().unwrap());
-        compared.matrix.dimensions[0].labels[0] = unmasked.to_owned();
+        early.variants[0].values[0].label = unmasked.to_owned();
         early.variants[0].label = unmasked.to_owned();
         assert_eq!(
             later_labels(&early, 7),

@@ -8,7 +8,7 @@ use serde_json::Value;
 use serde_json::error::Category;
 
 use crate::unknown_fields::UnknownFields;
-use crate::{derived, v1};
+use crate::{derived, v1, v2};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Recording, SCHEMA};
 use cachebench_support::input::{self, decode, is_stdin};
@@ -110,7 +110,7 @@ pub enum ReadError {
         /// The message of the JSON parser.
         detail: String,
     },
-    /// The same in a file of version 1, whose positions are lost in the migration.
+    /// The same in a file of an earlier version, whose positions are lost in the migration.
     #[error("{path} is corrupt {part}: {detail}; copy it again, or run the workload again")]
     DamagedPart {
         /// The path of the file.
@@ -180,20 +180,29 @@ fn parse_all(text: &[u8], path: &Path) -> Result<(Recording, Provenance), ReadEr
         branch: serde_json::from_value(head.branch).ok(),
     };
     let mut unknown = UnknownFields::default();
-    let mut recording = if head.schema.as_deref() == Some(v1::SCHEMA) {
-        parse_version_1(text, path, &mut unknown)?
-    } else {
-        let parsed = unknown.parse::<Recording>(text, "");
-        parsed.map_err(|error| syntax(path, text, &error))?
+    let unreadable = |error| syntax(path, text, &error);
+    let mut recording = match head.schema.as_deref() {
+        Some(v1::SCHEMA) => {
+            let migrated = v1::migrate(text).map_err(unreadable)?;
+            parse_version_2(migrated, path, &mut unknown)?
+        }
+        Some(v2::SCHEMA) => {
+            let whole = v1::Migrated {
+                head: serde_json::from_slice(text).map_err(unreadable)?,
+                repetitions: Vec::new(),
+            };
+            parse_version_2(whole, path, &mut unknown)?
+        }
+        _ => unknown.parse(text, "").map_err(unreadable)?,
     };
     let behaviour = provenance.behaviour_of(&recording);
-    derived::complete(&mut recording.plan, behaviour);
+    derived::complete(&mut recording.experiment, behaviour);
     recording.warnings.extend(unknown.warning());
     Ok((recording.without_passwords(), provenance.checked()))
 }
 
-fn parse_version_1(
-    text: &[u8],
+fn parse_version_2(
+    mut migrated: v1::Migrated,
     path: &Path,
     unknown: &mut UnknownFields,
 ) -> Result<Recording, ReadError> {
@@ -202,9 +211,9 @@ fn parse_version_1(
         part,
         detail: without_position(&error),
     };
-    let migrated = v1::migrate(text).map_err(|error| syntax(path, text, &error))?;
+    v2::migrate(&mut migrated.head);
     let mut recording: Recording = unknown
-        .parse(migrated.head.as_bytes(), "")
+        .parse(migrated.head.to_string().as_bytes(), "")
         .map_err(|error| damaged("outside its repetitions".to_owned(), error))?;
     let variants = recording.variants.iter_mut().zip(migrated.repetitions);
     for (variant_number, (variant, repetitions)) in (1..).zip(variants) {
@@ -272,7 +281,7 @@ fn check_schema(head: &Head, path: &Path) -> Result<(), ReadError> {
             found: "missing".to_owned(),
         });
     };
-    if found == SCHEMA || found == v1::SCHEMA {
+    if [SCHEMA, v2::SCHEMA, v1::SCHEMA].contains(&found.as_str()) {
         return Ok(());
     }
     let number = |schema: &str| {

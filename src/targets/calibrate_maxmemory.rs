@@ -21,7 +21,7 @@ use cachebench_loadgen::{
 };
 use cachebench_model::plan::{
     Capacity, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, PhaseOptions,
-    Plan, Speed, Ttl, Variant,
+    Plan, Speed, Ttl,
 };
 use cachebench_traffic::ValueGenerator;
 use cachebench_traffic::phase::own_data::OwnData;
@@ -116,7 +116,7 @@ pub struct TraceKeys<'a> {
 /// When a server cannot be started or written to, or when the user stops the run.
 pub fn calibrate(
     plan: &Plan,
-    (variant, shared): (Option<&Variant>, Option<u64>),
+    shared: Option<u64>,
     wanted: u64,
     trace: Option<TraceKeys<'_>>,
     batching: Option<Batching<'_>>,
@@ -127,7 +127,6 @@ pub fn calibrate(
         maxmemory_bytes: Cell::new(0),
         poller: RefCell::new(None),
         plan,
-        variant,
         keys: &plan.keys,
         trace,
         interrupt,
@@ -263,7 +262,6 @@ impl Search {
 
 struct Trial<'a> {
     plan: &'a Plan,
-    variant: Option<&'a Variant>,
     keys: &'a KeySpace,
     trace: Option<TraceKeys<'a>>,
     batching: Option<Batching<'a>>,
@@ -333,17 +331,16 @@ impl Trial<'_> {
 
     /// Whether the buffers of connections and the histograms of commands count towards `maxmemory`.
     fn counts_overhead(&self) -> bool {
-        !self.plan.target_of(self.variant).is_embedded()
-            || super::has_memory_like(&directives(self.plan, self.variant))
+        !self.plan.cache_target().is_embedded() || super::has_memory_like(&self.plan.directives)
     }
 
     /// Starts a server with the directives of the variant and the given `maxmemory` setting.
     fn start(&self, maxmemory_bytes: u64) -> Result<RunningTarget, TargetError> {
         self.maxmemory_bytes.set(maxmemory_bytes);
         let limit = Directive::new("maxmemory", maxmemory_bytes.to_string());
-        let mut directives = directives(self.plan, self.variant);
+        let mut directives = self.plan.directives.clone();
         directives.push(limit);
-        let target = self.plan.target_of(self.variant);
+        let target = self.plan.cache_target();
         let seed = self.plan.seed;
         let mut server =
             RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
@@ -457,7 +454,7 @@ impl Trial<'_> {
 
     /// Uses the connections that the run keeps busy. Otherwise a long trial would have their buffers' room for keys.
     fn keep_buffers(&self, server: &mut RunningTarget) {
-        if self.plan.target_of(self.variant).is_embedded() {
+        if self.plan.cache_target().is_embedded() {
             return;
         }
         // The load reports a server that does not answer.
@@ -577,15 +574,6 @@ fn lasting(ttl: Ttl) -> Ttl {
             Ttl::After(LASTING)
         }
     }
-}
-
-/// Returns the directives of the plan, followed by those of the variant, which take precedence.
-#[must_use]
-pub fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
-    let own = variant
-        .map(|variant| variant.directives.as_slice())
-        .unwrap_or_default();
-    plan.directives.iter().chain(own).cloned().collect()
 }
 
 #[cfg(test)]

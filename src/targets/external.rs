@@ -112,7 +112,7 @@ pub(super) fn check_config(
 /// Whether a directive of `plan` could make the server evict keys, or evict other keys than before. Such directives
 /// also affect keys in other databases.
 fn may_make_evict(plan: &Plan, control: &mut Control) -> Result<bool, TargetError> {
-    let mut names = plan.all_directives().map(|directive| &directive.name);
+    let mut names = plan.directives.iter().map(|directive| &directive.name);
     if plan.capacity != Capacity::AsConfigured || names.clone().any(|name| name == "maxmemory") {
         return Ok(true);
     }

@@ -1,12 +1,13 @@
 //! Finds eviction policies that the server program of a workload does not have.
 
+use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::TargetError;
 use super::program::Program;
 use super::spawned::Spawned;
-use cachebench_model::plan::{Directive, Plan, Target};
+use cachebench_model::plan::{Directive, Target};
 use cachebench_support::child_process::START_LIMIT;
 
 const POLICY: &str = "maxmemory-policy";
@@ -27,11 +28,11 @@ pub fn is_common_policy(name: &str) -> bool {
 }
 
 /// One warning for each missing policy. It is no error, because the workload may be simulated, or run on another machine.
-pub fn missing_policies(plan: &Plan) -> Vec<String> {
+pub fn missing_policies(experiment: &Experiment) -> Vec<String> {
     let mut unusual = BTreeSet::new();
-    for own in plan.own_plans() {
+    for own in experiment.plans() {
         if let Target::Spawn { program } | Target::SpawnCluster { program, .. } = &own.target {
-            let policies = own.all_directives().filter(|directive| {
+            let policies = own.directives.iter().filter(|directive| {
                 directive.name == POLICY && !is_common_policy(&directive.value)
             });
             unusual.extend(policies.map(|policy| (program, &policy.value)));

@@ -1,6 +1,7 @@
 //! Checks the traces of a plan before anything is started. It also computes their checksums, which show later whether
 //! two recordings used the same trace.
 
+use cachebench_model::plan::Experiment;
 use std::io::{self, Read as _};
 use std::ops::ControlFlow;
 
@@ -40,12 +41,14 @@ pub struct Look {
     lacks_replies: bool,
 }
 
-/// Opens every trace of `plan` and reads its first requests.
+/// Opens every trace of `experiment` and reads its first requests.
 ///
 /// # Errors
 ///
 /// A message about the first trace that cannot be replayed.
-pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
+pub fn look(experiment: &Experiment, traces: &Traces) -> Result<Look, String> {
+    let plan = experiment.first();
+    let sizes = experiment.plans().find_map(default_sizes);
     let mut look = Look::default();
     for phase in &plan.phases {
         let Action::Load(load) = &phase.action else {
@@ -66,7 +69,7 @@ pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
         let reactions = traces.reactions(load).map_err(shown)?;
         look.remarks.extend(reactions.warnings(load));
         look.remarks
-            .extend(default_sizes(plan).filter(|_| reactions.lacks_sizes(load)));
+            .extend(sizes.clone().filter(|_| reactions.lacks_sizes(load)));
 
         let content = content(recorded);
         look.contents.push(content.map_err(|error| {
@@ -76,7 +79,9 @@ pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
             )
         })?);
     }
-    check_patterns(plan, traces)?;
+    for load in experiment.by_load() {
+        check_patterns(load.first(), traces)?;
+    }
     Ok(look)
 }
 
@@ -143,15 +148,14 @@ impl Look {
         self.remarks.iter().map(warning).collect()
     }
 
-    /// Adds the size and checksum of each trace to the plan.
-    pub fn add_to(self, mut plan: Plan) -> Plan {
-        plan.change_all(|own| {
-            own.has_traces_with_replies |= !self.lacks_replies && !self.contents.is_empty();
-            for (trace, content) in own.traces_mut().zip(&self.contents) {
+    /// Adds the size and checksum of each trace to the plans.
+    pub fn add_to(&self, experiment: &mut Experiment) {
+        for plan in experiment.plans_mut() {
+            plan.has_traces_with_replies |= !self.lacks_replies && !self.contents.is_empty();
+            for (trace, content) in plan.traces_mut().zip(&self.contents) {
                 trace.content = Some(content.clone());
             }
-        });
-        plan
+        }
     }
 }
 

@@ -143,7 +143,15 @@ mod tests {
     fn sent(line: &str) -> String {
         let yaml = "phases: [ replay: { file: t, format: monitor, ttl: { 'page:*': 10s, 'cart:*': none } } ]";
         let plan = cachebench_workload::parse(yaml).unwrap();
-        let ttls = NewTtls::new(plan.loads().next().unwrap().recorded.as_ref().unwrap());
+        let ttls = NewTtls::new(
+            plan.first()
+                .loads()
+                .next()
+                .unwrap()
+                .recorded
+                .as_ref()
+                .unwrap(),
+        );
         let words: Words = line.split(' ').map(Vec::from).collect();
         let command = Command::of(&words).unwrap();
         let mut keys = Vec::new();

@@ -406,6 +406,7 @@ mod tests {
             );
             let plan = cachebench_workload::parse(&text).unwrap();
             let trace = plan
+                .first()
                 .loads()
                 .find_map(|load| load.recorded.as_deref())
                 .unwrap();

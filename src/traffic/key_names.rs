@@ -111,7 +111,7 @@ mod tests {
         let plan = workload::parse(
             "keys: { user: { count: 3, name: 'u{i:02}' }, item: { count: 12 } }\nphases: [ save ]",
         );
-        let names = KeyNames::new(&plan.unwrap().keys);
+        let names = KeyNames::new(&plan.unwrap().first().keys);
         let name = |key| {
             let mut name = Vec::new();
             names.append(key, &mut name);

@@ -1,6 +1,6 @@
 //! Tells the user where a result depends on a rate of the virtual clock that the workload does not give.
 
-use cachebench_model::plan::{Action, Plan, Variant};
+use cachebench_model::plan::{Action, Plan};
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::stats::format;
 use cachebench_model::{Family, PolicyKind};
@@ -10,7 +10,7 @@ use cachebench_workload::{directive, has_times};
 const SERVER_RATE: f64 = 200e3;
 
 /// Returns a message for each way in which the assumed `rate`, in requests per second, has decided the result of `repetition`.
-pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f64) -> Vec<String> {
+pub fn effects(plan: &Plan, repetition: &Repetition, rate: f64) -> Vec<String> {
     let phases = plan.phases.iter().zip(&repetition.phases);
     let untimed = phases.filter(|(phase, _)| !has_times(phase));
     let requests = untimed.map(|(phase, record)| {
@@ -25,12 +25,12 @@ pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f6
     if plan.has_given_rate() || requests_s == 0.0 {
         return Vec::new();
     }
-    let policy = directive(plan, variant, "maxmemory-policy").unwrap_or_default();
+    let policy = directive(plan, "maxmemory-policy").unwrap_or_default();
     let counts_uses = PolicyKind::of(policy).family == Family::Lfu && last.evicted_keys > 0;
-    let decay = if decays(plan, variant, requests_s) {
+    let decay = if decays(plan, requests_s) {
         Some("decayed")
     } else {
-        decays(plan, variant, requests_s * rate / SERVER_RATE).then_some("did not yet decay")
+        decays(plan, requests_s * rate / SERVER_RATE).then_some("did not yet decay")
     };
     let effects = [
         plan.timed_goals()
@@ -59,8 +59,8 @@ pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f6
 }
 
 /// Whether LFU counters decay because the requests take `requests_s` seconds. The virtual clock starts at a full minute.
-fn decays(plan: &Plan, variant: &Variant, requests_s: f64) -> bool {
-    let period = directive(plan, variant, "lfu-decay-time");
+fn decays(plan: &Plan, requests_s: f64) -> bool {
+    let period = directive(plan, "lfu-decay-time");
     let period_min: u64 = period.and_then(|text| text.parse().ok()).unwrap_or(1);
     let pauses = plan.phases.iter().map(|phase| match phase.action {
         Action::Pause(length) => length.as_secs_f64(),

@@ -136,7 +136,7 @@ mod tests {
             .collect();
         let values: Vec<f64> = hits.iter().map(|hits| *hits as f64 / 1e4).collect();
         let metric = Metric::of(
-            &runs[0].plan,
+            runs[0].first_plan(),
             Scope::phase("mix").metric(PhaseMeasure::HitRatio),
         );
         let found = steps(metric, &sides, &values).changes;
@@ -166,7 +166,7 @@ mod tests {
             )
             .collect();
         let metric = Metric::of(
-            &zipf_read().plan,
+            &zipf_read().first_plan(),
             Scope::ALL.metric(PhaseMeasure::Throughput),
         );
         let found = of_series(metric, &values, &[0, 1].repeat(20));

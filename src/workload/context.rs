@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::path::PathBuf;
 
+use super::compared::Compared;
 use super::csv_files::CsvFiles;
 use super::directives::DirectiveSupport;
 use super::problem::{ProblemList, Span};
@@ -26,6 +27,9 @@ pub(super) struct Context<'a> {
     pub(super) shares_tls: bool,
     /// Whether the workload is only simulated, and no server is contacted.
     pub(super) is_simulated: bool,
+    pub(super) compared: &'a Compared,
+    /// The index of the variant that is checked.
+    pub(super) variant: usize,
     /// The entries of the file's `compare` that the command line has changed or removed.
     pub(super) replaced_entries: &'a [String],
     /// Whether the embedded server gets the real clock by default, because other variants have it.

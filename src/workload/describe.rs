@@ -6,31 +6,40 @@ use std::time::Duration;
 use super::directives::{NO_EVICTION, POLICY};
 use super::ttl::writes_without;
 use super::warnings;
+use cachebench_model::plan::experiment::ONLY;
 use cachebench_model::plan::{
     Action, Application, Capacity, ClusterAction, ClusterPipeline, Contents, Database, Directive,
-    Event, ExistingKeys, Expectation, FanOut, FollowUpCondition, KeyClass, KeyDistribution,
-    KeyType, Load, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions, Plan,
-    PopularityShare, Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution, Space,
-    SpaceTraffic, Speed, Subscription, Target, Template, Threads, Ttl, Values,
+    Event, ExistingKeys, Expectation, Experiment, FanOut, FollowUpCondition, KeyClass,
+    KeyDistribution, KeyType, Load, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions,
+    Plan, PopularityShare, Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution,
+    Space, SpaceTraffic, Speed, Subscription, Target, Template, Threads, Ttl, Values,
 };
+use cachebench_support::lists::distinct;
 use cachebench_support::words::{self, bytes, counted, or_list, time};
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
-pub fn describe(plan: &Plan) -> String {
-    let plan = &plan.clone().masked();
+pub fn describe(experiment: &Experiment) -> String {
+    let experiment = &experiment.clone().masked();
+    let plan = experiment.first();
     let mut lines = vec![title(plan)];
     let mut list = |label: &str, texts: Vec<String>| {
         let labels = std::iter::once(label).chain(std::iter::repeat(""));
         let texts = labels.zip(texts);
         lines.extend(texts.map(|(label, text)| format!("  {label:<9} {text}")));
     };
-    list("target", of_all(plan, target));
+    list("target", of_all(experiment, target));
     if let Some(application) = &plan.application {
-        list("servers", vec![self::application(application)]);
+        let servers = experiment
+            .plans()
+            .flat_map(|plan| plan.application.as_deref());
+        list("servers", distinct(servers.map(self::application)));
         list("database", vec![database(&application.origin)]);
     }
-    if !plan.client.is_plain() {
-        list("client", vec![plan.client.name().to_owned()]);
+    if experiment.plans().any(|plan| !plan.client.is_plain()) {
+        list(
+            "client",
+            of_all(experiment, |plan| plan.client.name().to_owned()),
+        );
     }
     if let Threads::Fixed(count) = plan.threads {
         list("threads", vec![count.to_string()]);
@@ -44,12 +53,12 @@ pub fn describe(plan: &Plan) -> String {
         if plan.application.is_none() && !plan.reads_existing_keys() {
             list(
                 "values",
-                of_all(plan, |plan| values_of(plan, 0, &plan.values)),
+                of_all(experiment, |plan| values_of(plan, 0, &plan.values)),
             );
         }
     }
-    list("capacity", of_all(plan, scaled_capacity));
-    list("policy", policy(plan).into_iter().collect());
+    list("capacity", of_all(experiment, scaled_capacity));
+    list("policy", policy(experiment).into_iter().collect());
     if !plan.settle.is_zero() {
         list(
             "settle",
@@ -57,11 +66,8 @@ pub fn describe(plan: &Plan) -> String {
         );
     }
     list("phases", phases(plan));
-    if let Some(first) = plan
-        .variants
-        .first()
-        .filter(|_| of_all(plan, |plan| phases(plan).concat()).len() > 1)
-    {
+    if of_all(experiment, |plan| phases(plan).concat()).len() > 1 {
+        let first = &experiment.variants[0];
         list("", vec![format!("(in the variant {})", first.label)]);
     }
     list("events", events(plan));
@@ -72,24 +78,21 @@ pub fn describe(plan: &Plan) -> String {
         let what = "all acknowledged writes, to find lost ones";
         list("read back", vec![what.to_owned()]);
     }
-    if plan
-        .variants
-        .iter()
-        .any(|variant| variant.label != super::check::ONLY)
-    {
-        list("variants", vec![variants(plan)]);
+    if experiment.labels() != [ONLY] {
+        list("variants", vec![variants(experiment)]);
     } else if plan.repeat > 1 {
         list("repeat", vec![format!("{} times", plan.repeat)]);
     }
-    list("expect", expectations(plan));
+    list("expect", expectations(experiment));
     list("stop if", plan.stop_if.clone());
-    list("takes", takes(plan).into_iter().collect());
+    list("takes", takes(experiment).into_iter().collect());
     lines.join("\n")
 }
 
 /// The lines about a setting of [`Plan::workload`]; none if the description does not have it. They contain no password.
 pub fn setting(plan: &Plan, name: &str) -> Vec<String> {
-    let plan = &plan.clone().masked();
+    let plan = &mut plan.clone();
+    plan.mask();
     match name {
         "keys" | "classes" if !plan.keys.spaces.is_empty() => key_spaces(plan),
         "keys" => vec![keys(plan)],
@@ -103,10 +106,8 @@ pub fn setting(plan: &Plan, name: &str) -> Vec<String> {
 }
 
 /// What `text` says about the plans of all variants, without repetitions.
-fn of_all(plan: &Plan, text: impl Fn(&Plan) -> String) -> Vec<String> {
-    let mut seen = std::collections::BTreeSet::new();
-    let all = plan.own_plans().iter().map(text);
-    all.filter(|text| seen.insert(text.clone())).collect()
+fn of_all(experiment: &Experiment, text: impl Fn(&Plan) -> String) -> Vec<String> {
+    distinct(experiment.plans().map(text))
 }
 
 /// The application servers, such as `3 application servers, ttl 30s`.
@@ -171,28 +172,30 @@ fn events(plan: &Plan) -> Vec<String> {
     of_cluster.chain(of_application).collect()
 }
 
-fn expectations(plan: &Plan) -> Vec<String> {
-    let expectation = |expectation: &Expectation| {
-        if expectation.variants.len() == plan.variants.len() {
+fn expectations(experiment: &Experiment) -> Vec<String> {
+    let labels = experiment.labels();
+    let expectation = |(index, expectation): (usize, &Expectation)| {
+        let variants = experiment.expected_in(index).into_iter();
+        let named: Vec<&str> = variants.map(|variant| labels[variant]).collect();
+        if named == labels {
             return expectation.text.clone();
         }
-        let variants = expectation.variants.iter();
-        let variants = variants.filter_map(|variant| plan.variants.get(*variant));
-        let labels: Vec<&str> = variants.map(|variant| variant.label.as_str()).collect();
-        format!("{}: {}", labels.join(", "), expectation.text)
+        format!("{}: {}", named.join(", "), expectation.text)
     };
-    plan.expect.iter().map(expectation).collect()
+    let all = experiment.first().expect.iter().enumerate();
+    all.map(expectation).collect()
 }
 
 /// A description of the plan in a single line. It contains no password.
-pub fn outline(plan: &Plan) -> String {
-    let plan = &plan.clone().masked();
+pub fn outline(experiment: &Experiment) -> String {
+    let experiment = &experiment.clone().masked();
+    let plan = experiment.first();
     let phases: Vec<&str> = plan
         .phases
         .iter()
         .map(|phase| phase.name.as_str())
         .collect();
-    let (variants, repetitions) = (plan.variants.len() as u64, u64::from(plan.repeat));
+    let (variants, repetitions) = (experiment.variants.len() as u64, u64::from(plan.repeat));
     let runs = match (variants, repetitions) {
         (1, 1) => "one run".to_owned(),
         _ => format!(
@@ -204,10 +207,10 @@ pub fn outline(plan: &Plan) -> String {
     format!(
         "{} on {}, seed {}: {runs} of {}{}",
         plan.name,
-        of_all(plan, target).join(" and "),
+        of_all(experiment, target).join(" and "),
         plan.seed,
         phases.join(", "),
-        takes(plan).map_or(String::new(), |time| format!("; takes {time}")),
+        takes(experiment).map_or(String::new(), |time| format!("; takes {time}")),
     )
 }
 
@@ -418,16 +421,12 @@ fn scaled_capacity(plan: &Plan) -> String {
 }
 
 /// The eviction policies of a workload that limits the memory of its server.
-fn policy(plan: &Plan) -> Option<String> {
-    let mut variants = plan.variants.iter();
-    if !variants.any(|variant| warnings::is_limited(plan, variant)) {
-        return None;
-    }
-    let mut chosen = Vec::new();
-    for variant in &plan.variants {
-        let policy = crate::eviction::directive(plan, variant, POLICY);
-        chosen.extend(policy.filter(|policy| !chosen.contains(policy)));
-    }
+fn policy(experiment: &Experiment) -> Option<String> {
+    let plan = experiment.plans().find(|plan| warnings::is_limited(plan))?;
+    let policies = experiment
+        .plans()
+        .map(|plan| crate::directive(plan, POLICY));
+    let chosen = distinct(policies.flatten());
     Some(match plan.target {
         _ if !chosen.is_empty() => chosen.join(", "),
         _ if plan.is_on_memcached() => "the LRU of memcached, within each size class".to_owned(),
@@ -703,32 +702,31 @@ fn groups(plan: &Plan) -> String {
     }
 }
 
-fn variants(plan: &Plan) -> String {
-    let labels = plan.variant_labels();
+fn variants(experiment: &Experiment) -> String {
+    let plan = experiment.first();
+    let labels = experiment.labels();
     let repeat = if plan.repeat > 1 {
         format!(", {} times each", plan.repeat)
     } else {
         String::new()
     };
-    format!("{} ({}){repeat}", plan.variants.len(), labels.join(", "))
-}
-
-/// The number of repetitions that each of the own plans gets, in all its variants together.
-fn runs_per_plan(plan: &Plan) -> u32 {
-    (plan.variants.len() / plan.own_plans().len()) as u32 * plan.repeat
+    format!("{} ({}){repeat}", labels.len(), labels.join(", "))
 }
 
 /// The part of the duration of the whole run that is known in advance.
-pub fn known_length(plan: &Plan) -> Duration {
-    let each = plan.own_plans().iter().map(|own| known(own).one);
+pub fn known_length(experiment: &Experiment) -> Duration {
+    let each = experiment
+        .plans()
+        .map(|plan| known(plan).one.saturating_mul(plan.repeat));
     each.fold(Duration::ZERO, Duration::saturating_add)
-        .saturating_mul(runs_per_plan(plan))
 }
 
 /// Describes how long the run takes, as far as this is known in advance.
-fn takes(plan: &Plan) -> Option<String> {
-    let (runs, length) = (runs_per_plan(plan), known_length(plan));
-    let is_all = plan.own_plans().iter().all(|own| known(own).is_all);
+fn takes(experiment: &Experiment) -> Option<String> {
+    let plan = experiment.first();
+    let runs = experiment.runs();
+    let length = known_length(experiment);
+    let is_all = experiment.plans().all(|own| known(own).is_all);
     let all = time(length);
     let is_paced = |phase: &Phase| {
         let recorded = phase.load().and_then(|load| load.recorded.as_ref());
@@ -745,8 +743,8 @@ fn takes(plan: &Plan) -> Option<String> {
         _ if plan.searches().next().is_some() => {
             format!("at least {all}, plus about 20 trials for each search")
         }
-        _ if runs > 2 && plan.may_stagger() && !is_all => format!("up to {all}, plus {rest}"),
-        _ if runs > 2 && plan.may_stagger() => format!("up to {all}"),
+        _ if runs > 2 && experiment.may_stagger() && !is_all => format!("up to {all}, plus {rest}"),
+        _ if runs > 2 && experiment.may_stagger() => format!("up to {all}"),
         (true, _) => whole?.to_owned(),
         (false, true) => format!("about {all}"),
         (false, false) => format!("about {all}, plus {rest}"),

@@ -1,22 +1,21 @@
-//! The memory limit and the eviction policy that a workload gives the servers of a variant. `run`, `simulate` and `plan` all ask here.
+//! The memory limit and the eviction policy that a workload gives its servers. `run`, `simulate` and `plan` all ask here.
 
 use super::directives::{NO_EVICTION, POLICY};
 use super::quantity;
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
-use cachebench_model::plan::{Capacity, Plan, Variant};
+use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 
-/// The value of the server directive `name` in a variant.
-pub fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
-    let mut all = variant.directives.iter().chain(&plan.directives);
+pub fn directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
+    let mut all = plan.directives.iter();
     all.find(|directive| directive.name == name)
         .map(|directive| directive.value.as_str())
 }
 
 /// The policy that the workload names, or else the default of its server.
-pub fn policy<'a>(plan: &'a Plan, variant: &'a Variant) -> &'a str {
-    directive(plan, variant, POLICY).unwrap_or(if plan.is_on_memcached() {
+pub fn policy(plan: &Plan) -> &str {
+    directive(plan, POLICY).unwrap_or(if plan.is_on_memcached() {
         "lru"
     } else {
         NO_EVICTION
@@ -44,7 +43,7 @@ pub fn asks_for_memory(plan: &Plan) -> bool {
 }
 
 /// The limit that a directive sets for each server.
-fn bytes_per_server(plan: &Plan, variant: &Variant) -> Result<Option<u64>, String> {
+fn bytes_per_server(plan: &Plan) -> Result<Option<u64>, String> {
     // memcached takes a number without a unit for megabytes.
     let of_memcached = |text: &str| {
         text.parse().map_or_else(
@@ -52,15 +51,15 @@ fn bytes_per_server(plan: &Plan, variant: &Variant) -> Result<Option<u64>, Strin
             |pages| Ok(PAGE_BYTES.saturating_mul(pages)),
         )
     };
-    let bytes = directive(plan, variant, "maxmemory")
+    let bytes = directive(plan, "maxmemory")
         .map(quantity::bytes)
-        .or_else(|| directive(plan, variant, "memory-limit").map(of_memcached));
+        .or_else(|| directive(plan, "memory-limit").map(of_memcached));
     Ok(bytes.transpose()?.filter(|bytes| *bytes > 0))
 }
 
 /// The limit as it is written: a directive is for each master, and `capacity` for all.
-pub fn written_limit(plan: &Plan, variant: &Variant) -> Capacity {
-    bytes_per_server(plan, variant)
+pub fn written_limit(plan: &Plan) -> Capacity {
+    bytes_per_server(plan)
         .ok()
         .flatten()
         .map_or(plan.capacity, Capacity::Bytes)
@@ -71,7 +70,7 @@ pub fn written_limit(plan: &Plan, variant: &Variant) -> Capacity {
 /// # Errors
 ///
 /// When the value of the directive is not a size.
-pub fn total_limit(plan: &Plan, variant: &Variant) -> Result<Capacity, String> {
-    let of_all = |bytes: u64| Capacity::Bytes(bytes.saturating_mul(plan.masters_of(Some(variant))));
-    Ok(bytes_per_server(plan, variant)?.map_or(plan.capacity, of_all))
+pub fn total_limit(plan: &Plan) -> Result<Capacity, String> {
+    let of_all = |bytes: u64| Capacity::Bytes(bytes.saturating_mul(plan.masters()));
+    Ok(bytes_per_server(plan)?.map_or(plan.capacity, of_all))
 }

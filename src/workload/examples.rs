@@ -186,7 +186,7 @@ mod tests {
                 &|_, _| Ok(()),
             )
             .unwrap();
-            assert_eq!(example.question(), plan.question);
+            assert_eq!(example.question(), plan.first().question);
         }
     }
 }

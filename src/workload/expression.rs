@@ -26,11 +26,11 @@ pub(super) struct Expression {
 }
 
 impl Expression {
-    /// An expectation for the variants with the indices `variants`. `text` is the expression as the user wrote it.
-    pub(super) fn in_variants(self, text: String, variants: Vec<usize>) -> Expectation {
+    /// `text` is the expression as the user wrote it.
+    pub(super) fn into_expectation(self, text: String) -> Expectation {
         Expectation {
             text,
-            variants,
+            is_for_other_variants: false,
             sides: [self.left, self.right],
             comparison: self.comparison,
         }
@@ -637,7 +637,7 @@ phases:
   - mix: { count: 9, operations: { get: 50%, set: 50% } }
 survival: { groups: { read: 0..5, unread: 5..10 } }
 ";
-        crate::parse(text).unwrap()
+        crate::parse(text).unwrap().first().clone()
     });
 
     fn parsed(text: &str) -> (Side, Comparison, Side) {
@@ -652,7 +652,10 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
             ("read.p(95) < 2ms", "read.p95 < 2ms"),
             ("read: p(99.9)<2ms", "read: p99.9<2ms"),
         ] {
-            assert_eq!(sides_of(k6, &plan).unwrap(), sides_of(own, &plan).unwrap());
+            assert_eq!(
+                sides_of(k6, plan.first()).unwrap(),
+                sides_of(own, plan.first()).unwrap()
+            );
         }
     }
 
@@ -887,7 +890,7 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
             let yaml = format!(
                 "keys: {{ pages: {{ count: 9 }}, carts: {{ count: 9, name: 'u.{{i}}:cart' }} }}\nphases: [ read ]\nexpect: [ '{metric} > 50%' ]"
             );
-            crate::parse(&yaml).unwrap().expect.remove(0).sides
+            crate::parse(&yaml).unwrap().first().expect[0].sides
         };
         for metric in [
             "read.u.*:cart.hit_ratio",

@@ -80,7 +80,7 @@ mod tests {
     fn counts(keys: u64, operations: &str) -> Result<Vec<u64>, &'static str> {
         let text =
             format!("keys: {keys}\nphases: [ mix: {{ count: 9, operations: {operations} }} ]");
-        let all = watched_keys(&crate::parse(&text).unwrap(), 0)?;
+        let all = watched_keys(crate::parse(&text).unwrap().first(), 0)?;
         Ok(all.iter().map(|(_, numbers)| numbers.end).collect())
     }
 

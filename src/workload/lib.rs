@@ -1,4 +1,4 @@
-//! Reads a workload file and turns it into a [`Plan`].
+//! Reads a workload file and turns it into an [`Experiment`], which has a [`Plan`] for each variant.
 //!
 //! A file passes through four stages. [`yaml`] parses the text into a tree whose nodes know their positions; [`ycsb`]
 //! does the same for YCSB's property files. [`edits`] writes the options of the command line into it. [`syntax`] declares all settings, and [`from_yaml`] reads the tree into
@@ -72,7 +72,7 @@ pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
 pub use resolved::Resolved;
 pub use warnings::{default_sizes, warnings, warnings_without_server};
-pub use warnings::{has_times, snapshots};
+pub use warnings::{has_times, snapshot};
 
 pub use directives::{ABOUT_LRU, NO_EVICTION, POLICIES, POLICY, USUAL_POLICY, full_policy};
 pub use quantity::{count, factor, number};
@@ -82,8 +82,8 @@ use cachebench_model::plan;
 use std::cell::RefCell;
 use std::path::Path;
 
-use cachebench_model::plan::compared::Dimension;
-use cachebench_model::plan::{Plan, Target};
+use cachebench_model::plan::Dimension;
+use cachebench_model::plan::{Experiment, Plan, Target};
 use compared::{Combination, Compared};
 use context::Context;
 use csv_files::CsvFiles;
@@ -99,7 +99,7 @@ use yaml::{Content, Node};
 /// # Errors
 ///
 /// All problems of the workload, with their positions. No text causes a panic.
-pub fn parse(text: &str) -> Result<Plan, Problems> {
+pub fn parse(text: &str) -> Result<Experiment, Problems> {
     load("workload.yaml", text, &Changes::default())
 }
 
@@ -118,7 +118,7 @@ pub fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
 /// # Errors
 ///
 /// All problems of the workload and of the command line, with their positions. No text causes a panic.
-pub fn load(file: &str, text: &str, changes: &Changes) -> Result<Plan, Problems> {
+pub fn load(file: &str, text: &str, changes: &Changes) -> Result<Experiment, Problems> {
     let read = |name: &str| {
         Err(format!(
             "the file {name} cannot be read here; write its lines as a list instead"
@@ -139,9 +139,9 @@ pub fn load_with_files(
     changes: &Changes,
     read: &ReadFile<'_>,
     try_directive: &TryDirective<'_>,
-) -> Result<Plan, Problems> {
+) -> Result<Experiment, Problems> {
     let support = |target: &_, directive: &_| try_directive(target, directive).map(|()| None);
-    Ok(resolve(file, text, changes, read, &support)?.plan)
+    Ok(resolve(file, text, changes, read, &support)?.experiment)
 }
 
 /// Like [`load_with_files`], but directives without effect on the embedded server get a warning where the results stay true.
@@ -192,6 +192,7 @@ struct Setup<'a> {
     read: &'a ReadFile<'a>,
     try_directive: &'a DirectiveSupport<'a>,
     given: &'a [(String, Span)],
+    compared: &'a Compared,
     needs_real_clock: bool,
 }
 
@@ -230,21 +231,21 @@ impl Loader {
             read,
             try_directive,
             given: &given,
+            compared: &compared,
             needs_real_clock: false,
         };
-        let (mut plans, is_printable) = self.plans(&compared, &tree, &setup)?;
+        let (mut plans, is_printable) = self.plans(&tree, &setup)?;
         // With a virtual clock, a variant would have other threads and pauses than those with which it is compared.
         let clocks = || plans.iter().map(|plan| plan.target.has_virtual_clock());
-        if self.problems.count() == 0 && clocks().min() != clocks().max() {
+        if clocks().min() != clocks().max() {
             setup.needs_real_clock = true;
-            (plans, _) = self.plans(&compared, &tree, &setup)?;
+            (plans, _) = self.plans(&tree, &setup)?;
         }
         if plans.iter().any(|plan| plan.application.is_some()) {
             compared.refuse_for_application(&self.problems);
         }
-        let plan = compared.join(plans, &self.problems)?;
         Some(Resolved {
-            plan,
+            experiment: compared.experiment(plans, &self.problems),
             defaults,
             tree: edited.clone(),
             is_printable,
@@ -253,23 +254,17 @@ impl Loader {
         })
     }
 
-    /// The plans of all combinations of the compared settings, up to the first one with a problem. Also returns
-    /// [`Resolved::is_printable`].
-    fn plans(
-        &mut self,
-        compared: &Compared,
-        tree: &Node,
-        setup: &Setup<'_>,
-    ) -> Option<(Vec<Plan>, bool)> {
+    /// The plans of all variants, unless one has a problem. Also returns [`Resolved::is_printable`].
+    fn plans(&mut self, tree: &Node, setup: &Setup<'_>) -> Option<(Vec<Plan>, bool)> {
         let mut plans = Vec::new();
         let mut is_printable = true;
-        for index in 0..compared.count() {
-            let combination = compared.combination(index, tree, &self.problems);
+        for variant in 0..setup.compared.count() {
+            let combination = setup.compared.combination(variant, tree, &self.problems);
             let sources = self.sources.len();
             is_printable &= !combination.has_later_values;
-            plans.push(self.check(combination, setup)?);
+            plans.push(self.check(combination, variant, setup)?);
             if self.problems.count() > 0 {
-                break;
+                return None;
             }
             self.sources.truncate(sources);
         }
@@ -279,6 +274,7 @@ impl Loader {
     fn check(
         &mut self,
         Combination { tree, target, .. }: Combination,
+        variant: usize,
         setup: &Setup<'_>,
     ) -> Option<Plan> {
         let Setup { file, changes, .. } = *setup;
@@ -303,6 +299,8 @@ impl Loader {
             shares_tls: changes.shares_tls,
             is_simulated: changes.is_simulated,
             given: setup.given,
+            compared: setup.compared,
+            variant,
             replaced_entries: &self.replaced_entries,
             needs_real_clock: setup.needs_real_clock,
             try_directive: setup.try_directive,

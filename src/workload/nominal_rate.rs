@@ -22,43 +22,17 @@ const FILL_S: u64 = 6;
 /// Estimated memory for the name of a key and its place in the server's tables.
 const KEY_BYTES: f64 = 64.0;
 
-/// The rate that `plan` notes: that of its smallest cache.
+/// The rate for the requests of `plan` and its own cache.
 pub fn assumed(plan: &Plan) -> f64 {
-    for_caches(
-        plan,
-        plan.variants
-            .iter()
-            .map(|variant| written_limit(plan, variant)),
-    )
+    for_cache(plan, written_limit(plan))
 }
 
-/// The rate of the virtual clock in the variant with this index. It is the same as if the variant ran alone.
-pub fn of_variant(plan: &Plan, index: usize) -> Option<f64> {
-    let limits: Vec<_> = plan
-        .variants
-        .iter()
-        .map(|variant| written_limit(plan, variant))
-        .collect();
-    of_cache(plan, &limits, index)
-}
-
-/// Like [`of_variant`], for variants with these `limits`.
-pub fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option<f64> {
-    // A program can set the rate of a plan without saying that it is given.
-    let is_assumed = !plan.has_given_rate()
-        && plan.nominal_rate == Some(for_caches(plan, limits.iter().copied()));
-    match is_assumed {
-        true => Some(for_caches(plan, limits.get(index).copied().into_iter())),
-        false => plan.nominal_rate,
-    }
-}
-
-/// The rate for the requests of `plan` and caches with these limits.
-pub fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
+/// The rate for the requests of `plan` and a cache with this limit.
+pub fn for_cache(plan: &Plan, limit: Capacity) -> f64 {
     if can_expire(plan) || plan.asks_for_fates() {
         SLOW
     } else {
-        by_size(plan, limits)
+        by_size(plan, limit)
     }
 }
 
@@ -87,16 +61,13 @@ pub(crate) fn expires_at(plan: &Plan, closed_rate: f64) -> bool {
         .any(|ttl| ttl.as_secs_f64() <= total_s)
 }
 
-/// The rate for caches with these limits if no key expires.
-pub fn by_size(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
+/// The rate for a cache with this limit if no key expires.
+pub fn by_size(plan: &Plan, limit: Capacity) -> f64 {
     // The number and the sizes of the keys in a trace are unknown here.
     if plan.has_trace() {
         return SLOW;
     }
-    match limits
-        .filter_map(|limit| keys_in(plan, limit, key_bytes(plan, largest_value(plan))))
-        .min()
-    {
+    match keys_in(plan, limit, key_bytes(plan, largest_value(plan))) {
         Some(keys) if keys > SMALL_KEYS => (keys / FILL_S) as f64,
         _ => SLOW,
     }
@@ -162,15 +133,13 @@ mod tests {
 
     #[test]
     fn each_variant_has_the_rate_of_its_own_size() {
-        let mut plan =
+        let experiment =
             parse("{ keys: 6M, values: 936b, phases: [save], compare: { maxmemory: [240m, 1m] } }")
                 .unwrap();
         assert_eq!(
-            [0, 1].map(|index| super::of_variant(&plan, index)),
+            [0, 1].map(|index| experiment.plan(index).nominal_rate),
             [Some(40_000.0), Some(1000.0)]
         );
-        plan.nominal_rate = Some(5.0);
-        assert_eq!(super::of_variant(&plan, 0), Some(5.0));
     }
 
     #[test]
@@ -191,7 +160,11 @@ mod tests {
             let yaml = format!(
                 "{{ keys: {{ count: 6M }}, values: {{ fixed: 936b }}, phases: [save], {settings} }}"
             );
-            assert_eq!(parse(&yaml).unwrap().nominal_rate, Some(rate), "{settings}");
+            assert_eq!(
+                parse(&yaml).unwrap().first().nominal_rate,
+                Some(rate),
+                "{settings}"
+            );
         }
     }
 
@@ -206,7 +179,11 @@ mod tests {
             let yaml = format!(
                 "{{ keys: 6M, capacity: {{ keys: 240k }}, phases: [mix: {{ count: 20k, operations: {writes} }}] }}"
             );
-            assert_eq!(parse(&yaml).unwrap().nominal_rate, Some(rate), "{writes}");
+            assert_eq!(
+                parse(&yaml).unwrap().first().nominal_rate,
+                Some(rate),
+                "{writes}"
+            );
         }
     }
 }

@@ -11,7 +11,7 @@ use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::search::Search;
 use cachebench_model::plan::{Expectation, Phase, Plan};
 
-/// Converts the objective in `text`, such as `p99 < 2ms`, to expectations. They apply to all variants of `plan`. If the
+/// Converts the objective in `text`, such as `p99 < 2ms`, to expectations. If the
 /// objective names no phase, there is one expectation for each phase that has the metric. A warm-up counts only for failures, or if no other
 /// phase has the metric. Error messages contain
 /// `option`, the name of the command line option.
@@ -20,9 +20,8 @@ use cachebench_model::plan::{Expectation, Phase, Plan};
 ///
 /// The error marks the wrong part of `text` and says what is allowed there.
 pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectation>, Problems> {
-    let variants: Vec<usize> = (0..plan.variants.len()).collect();
     let problem = match expression::parse(text, plan, None) {
-        Ok(expression) => return Ok(vec![expression.in_variants(text.to_owned(), variants)]),
+        Ok(expression) => return Ok(vec![expression.into_expectation(text.to_owned())]),
         Err(problem) => problem,
     };
     let (mut found, mut furthest_problem) = (Vec::new(), None);
@@ -31,7 +30,7 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
         match expression::parse(text, plan, Some(index)) {
             Ok(expression) => {
                 let text = format!("{}: {text}", phase.name);
-                found.push(expression.in_variants(text, variants.clone()));
+                found.push(expression.into_expectation(text));
             }
             // A phase that has the metric gets further in the text, and knows the real mistake.
             Err(problem)
@@ -80,10 +79,6 @@ pub fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMetric, Pr
 ///
 /// The error is a message for the user. It says why the run cannot find lost writes, although an objective needs them.
 pub fn add_objectives(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
-    plan.try_change_all(|own| add_to(own, objectives))
-}
-
-fn add_to(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
     plan.survival.probe |= objectives.iter().any(needs_survival);
     let mut metrics = objectives.iter().flat_map(Expectation::metrics);
     plan.following.wants_fates |= metrics
@@ -112,7 +107,7 @@ pub fn conditions_of(plan: &Plan, search: &Search) -> Vec<Expectation> {
     let phase = plan.phases.iter().position(|one| one.name == search.phase);
     let condition = |text: &String| {
         let expression = expression::parse(text, plan, phase).ok()?;
-        Some(expression.in_variants(format!("{}: {text}", search.phase), vec![0]))
+        Some(expression.into_expectation(format!("{}: {text}", search.phase)))
     };
     search.objective.iter().filter_map(condition).collect()
 }
@@ -138,6 +133,8 @@ survival: { groups: { low: 0..10 } }
 ",
         )
         .unwrap()
+        .first()
+        .clone()
     }
 
     fn parsed(text: &str) -> Vec<(String, Side)> {
@@ -210,13 +207,13 @@ survival: { groups: { low: 0..10 } }
             "mix.duplicates == 0",
             "read_back.lost == 0",
         ] {
-            let mut plan = crate::parse(counters).unwrap();
+            let mut plan = crate::parse(counters).unwrap().first().clone();
             assert!(!plan.read_back);
             add(text, &mut plan).unwrap();
             assert!(plan.read_back, "{text}");
         }
         let evicting = format!("{counters}capacity: {{ keys: 5 }}\n");
-        let mut plan = crate::parse(&evicting).unwrap();
+        let mut plan = crate::parse(&evicting).unwrap().first().clone();
         add("error_rate == 0", &mut plan).unwrap();
         let error = add("read_back.lost == 0", &mut plan).unwrap_err();
         assert!(error.contains("remove `capacity`"), "{error}");

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::directives::{NO_EVICTION, POLICY};
-use cachebench_model::plan::{Plan, Variant};
+use cachebench_model::plan::{Experiment, Variant};
 use cachebench_model::{Family, PolicyKind};
 
 /// A directive without which others do nothing.
@@ -79,27 +79,24 @@ const ALL: [Prerequisite; 6] = [
 
 /// Says for each compared directive that works in no variant what it lacks. `reported` returns the
 /// value of a directive on the server of a variant, if a run has shown it.
-pub fn unmet(plan: &Plan, reported: &dyn Fn(&Variant, &str) -> Option<String>) -> Vec<String> {
-    let compared: BTreeSet<&str> = plan
-        .compared_directives()
-        .filter(|directive| {
-            plan.variants.iter().any(|other| {
-                other
-                    .directives
-                    .iter()
-                    .any(|own| own.name == directive.name && own != *directive)
-            })
-        })
-        .map(|directive| directive.name.as_str())
-        .collect();
+pub fn unmet(
+    experiment: &Experiment,
+    reported: &dyn Fn(&Variant, &str) -> Option<String>,
+) -> Vec<String> {
+    let directives = experiment.compared_directives();
+    let differing = directives.clone().filter(|directive| {
+        let mut others = directives.clone();
+        others.any(|other| other.name == directive.name && other != *directive)
+    });
+    let compared: BTreeSet<&str> = differing.map(|directive| directive.name.as_str()).collect();
     let sentence = |name: &str| {
         let needed = ALL
             .iter()
             .find(|row| row.dependents.iter().any(|start| name.starts_with(start)))?;
         let mut values = BTreeSet::new();
-        for (index, variant) in plan.variants.iter().enumerate() {
-            let own = plan.of_variant(index);
-            let written = |name: &str| crate::eviction::directive(own, variant, name);
+        for variant in &experiment.variants {
+            let own = &variant.plan;
+            let written = |name: &str| crate::eviction::directive(own, name);
             let has_defaults = !own.target.is_external() && written("include").is_none();
             let value = written(needed.name)
                 .map(str::to_owned)

@@ -302,7 +302,7 @@ mod tests {
     fn pace(steps: &str) -> Result<Rate, String> {
         let yaml = format!("{{ keys: 9, phases: [read: {{ rate: {{ steps: [{steps}] }} }}] }}");
         let plan = crate::parse(&yaml).map_err(|problems| problems.to_string())?;
-        Ok(plan.loads().next().unwrap().pace.clone())
+        Ok(plan.first().loads().next().unwrap().pace.clone())
     }
 
     #[test]
@@ -332,7 +332,7 @@ mod tests {
                 "keys: 9\nphases: [read: {{ rate: {rate}, {end} }}]"
             ))
             .unwrap();
-            assert_eq!(plan.loads().next().unwrap().until, until);
+            assert_eq!(plan.first().loads().next().unwrap().until, until);
         }
         assert!(
             pace("{ rate: 0/s, for: 1s }")

@@ -3,12 +3,12 @@
 use super::changes::Setting;
 use super::printed::{self, Logins};
 use super::yaml::{self, Node};
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 
 /// A workload with the changes from the command line.
 #[derive(Debug)]
 pub struct Resolved {
-    pub plan: Plan,
+    pub experiment: Experiment,
     /// The settings whose default edit no other edit has replaced.
     pub(super) defaults: Vec<Setting>,
     pub(super) tree: Node,

@@ -149,7 +149,7 @@ mod tests {
         let plan = crate::parse(&format!(
             "keys: 9\nphases: {phases}\nstop_if: [ {condition} ]"
         ));
-        let all = conditions(&plan.map_err(|problems| problems.to_string())?);
+        let all = conditions(plan.map_err(|problems| problems.to_string())?.first());
         Ok(all
             .iter()
             .map(|stop| (stop.phase, stop.delay.as_secs()))

@@ -1340,12 +1340,12 @@ impl FromYaml for AnswerMetrics {
     }
 }
 
-/// The setting `compare` as the check reads it.
+/// The setting `compare` as the check reads it: with the one value that a variant has for each directive.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Compare(pub(super) Vec<(Spanned<String>, Spanned<ComparedValues>)>);
+pub(super) struct Compare(pub(super) Vec<(Spanned<String>, Spanned<DirectiveValue>)>);
 
 /// The values of one entry of `compare`, such as `[allkeys-lru, allkeys-lfu]`.
-pub(super) type ComparedValues = Vec<Spanned<DirectiveValue>>;
+type ComparedValues = Vec<Spanned<DirectiveValue>>;
 
 impl FromYaml for Compare {
     fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
@@ -1372,7 +1372,7 @@ impl FromYaml for Compare {
                 json!({ "description": what, "anyOf": forms }),
             )
         };
-        let properties = plan::compared::Dimension::OF_THE_PLAN
+        let properties = plan::experiment::Dimension::OF_THE_LOAD
             .into_iter()
             .zip(items)
             .map(property);

@@ -468,7 +468,7 @@ mod tests {
                 ..Default::default()
             };
             let plan = crate::load("w.yaml", &yaml, &overrides).ok()?;
-            Some(plan.target.endpoint()?.protocol)
+            Some(plan.first().target.endpoint()?.protocol)
         };
         let (two, three) = (Some(Protocol::Resp2), Some(Protocol::Resp3));
         assert_eq!(load("url: 'a:1?protocol=3'", None), three);

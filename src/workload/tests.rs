@@ -1,10 +1,10 @@
 //! Tests that workloads as people type them give the plan of the plain form, and that settings without effect get a warning.
 
 use super::{describe, parse, permission, warnings};
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 
 /// The plan of a workload with 100 keys, the phase `read` with `phase`, and the other settings `rest`.
-fn plan(phase: &str, rest: &str) -> Plan {
+fn plan(phase: &str, rest: &str) -> Experiment {
     let text = format!("{rest}\nkeys: {{ count: 100 }}\nphases: [ read: {{ {phase} }} ]");
     parse(&text).unwrap_or_else(|problems| panic!("{problems}"))
 }
@@ -50,7 +50,7 @@ fn rounded_shares_make_a_whole() {
             &format!("operations: {{ get: {third}, set: {third}, del: {third} }}"),
             "",
         );
-        let shares: Vec<f64> = plan.operations().map(|one| one.share).collect();
+        let shares: Vec<f64> = plan.first().operations().map(|one| one.share).collect();
         assert_eq!(shares.len(), 3);
         assert!(
             shares.iter().all(|share| (share - 1.0 / 3.0).abs() < 1e-12),
@@ -79,7 +79,10 @@ fn settings_as_typed() {
         assert_eq!(plan("", typed), plan("", plain), "{typed}");
     }
     assert_eq!(
-        plan("", "target: { embedded: { save: 900 100 } }").directives[0].value,
+        plan("", "target: { embedded: { save: 900 100 } }")
+            .first()
+            .directives[0]
+            .value,
         "900 100"
     );
 }
@@ -98,7 +101,7 @@ fn a_free_name_gives_a_safe_prefix() {
         ("a:{b}*", "cachebench:a__b__:"),
         ("lru_flood-2", "cachebench:lru_flood-2:"),
     ] {
-        assert_eq!(plan("", &format!("name: '{name}'")).name, name);
+        assert_eq!(plan("", &format!("name: '{name}'")).first().name, name);
         assert_eq!(permission::key_prefix(name), prefix);
     }
 }
@@ -184,7 +187,7 @@ fn what_has_no_effect_gets_one_warning() {
         let plan = plan(phase, rest);
         let all = warnings(&plan);
         assert!(all.len() == 1 && all[0].contains(told), "{rest}: {all:?}");
-        assert!(!told.starts_with("ignores") || plan.directives.is_empty());
+        assert!(!told.starts_with("ignores") || plan.first().directives.is_empty());
     }
 }
 
@@ -194,7 +197,7 @@ fn an_expectation_can_have_any_rate() {
         "",
         "expect: [read.throughput < 900000k/s, read.throughput > 0k/s]",
     );
-    let rates: Vec<_> = plan.expect.iter().map(|one| one.sides[1]).collect();
+    let rates: Vec<_> = plan.first().expect.iter().map(|one| one.sides[1]).collect();
     assert_eq!(rates, [9e8, 0.0].map(cachebench_model::plan::Side::Number));
 }
 
@@ -207,8 +210,15 @@ fn a_long_property_file_gets_few_warnings() {
         "recordcount=1e3\noperationcount=5\ntarget=0\n{unknown}"
     ))
     .unwrap();
-    assert_eq!((plan.keys.count, plan.warnings.len()), (1000, 21));
-    assert!(plan.warnings[20].contains("99980"), "{}", plan.warnings[20]);
+    assert_eq!(
+        (plan.first().keys.count, plan.first().warnings.len()),
+        (1000, 21)
+    );
+    assert!(
+        plan.first().warnings[20].contains("99980"),
+        "{}",
+        plan.first().warnings[20]
+    );
 }
 
 #[test]
@@ -216,7 +226,10 @@ fn the_minimum_duration_is_the_sum_of_phases_with_a_fixed_time() {
     let yaml = "keys: { count: 9 }\nphases:\n  - save: { keys: all }\n  - read: { for: 2s }\n  - pause: 5s\n  \
                 - parallel:\n      - read: { name: a, for: 3s }\n      - read: { name: b, for: 3s }\n";
     let plan = parse(yaml).unwrap();
-    assert_eq!(plan.min_duration(), std::time::Duration::from_secs(5));
+    assert_eq!(
+        plan.first().min_duration(),
+        std::time::Duration::from_secs(5)
+    );
 }
 
 #[test]
@@ -242,6 +255,6 @@ fn only_commands_that_stay_in_the_keys_of_the_run_have_public_replies() {
             "target: {target}\nkeys: {{ count: 5, existing: {existing} }}\nphases: [read: {{ operations: '{command}' }}]"
         );
         let plan = crate::parse(&text).unwrap();
-        assert_eq!(plan.may_read_others_data(), expected, "{text}");
+        assert_eq!(plan.first().may_read_others_data(), expected, "{text}");
     }
 }

@@ -5,7 +5,7 @@ use crate::from_yaml::FromText as _;
 use crate::paths::{self, child, field, phases_with, put};
 use crate::problem::Span;
 use crate::yaml::{Content, Node};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Template, covers};
 
 const ALL: &str = "*";
@@ -153,10 +153,11 @@ fn generated_keys(tree: &Node) -> Vec<Generated> {
 mod tests {
     use super::*;
     use crate::{Changes, Edit, Setting};
-    use cachebench_model::plan::{Plan, Ttl};
+    use cachebench_model::plan::Experiment;
+    use cachebench_model::plan::Ttl;
     use std::time::Duration;
 
-    fn with_option(yaml: &str, values: &str) -> Result<Plan, String> {
+    fn with_option(yaml: &str, values: &str) -> Result<Experiment, String> {
         let values: Vec<_> = values.split(' ').map(str::to_owned).collect();
         let changes = Changes {
             edits: vec![Edit::new("--ttl", Setting::Ttl, combined(&values))],
@@ -176,9 +177,19 @@ mod tests {
                 "ttl: { 'a:*': none, 'b*': 2s, '*': 1m }",
             ),
         ] {
-            let phases = with_option(&replay("clients: 1"), option).unwrap().phases;
-            assert_eq!(phases, crate::parse(&replay(setting)).unwrap().phases);
-            assert_ne!(phases, crate::parse(&replay("clients: 1")).unwrap().phases);
+            let phases = with_option(&replay("clients: 1"), option)
+                .unwrap()
+                .first()
+                .phases
+                .clone();
+            assert_eq!(
+                phases,
+                crate::parse(&replay(setting)).unwrap().first().phases
+            );
+            assert_ne!(
+                phases,
+                crate::parse(&replay("clients: 1")).unwrap().first().phases
+            );
         }
         let compared = with_option(&replay("clients: 1"), "a:*=1s a:*=2s b:*=3s").unwrap();
         assert_eq!(compared.variants.len(), 2);
@@ -190,7 +201,10 @@ mod tests {
         for option in ["pages=10s", "p:*=10s", "p*=10s p:*=5s"] {
             let plan = with_option(yaml, option).unwrap();
             let expected = [10, 3600].map(|seconds| Ttl::After(Duration::from_secs(seconds)));
-            assert_eq!(plan.loads().next().unwrap().options.space_ttls, expected);
+            assert_eq!(
+                plan.first().loads().next().unwrap().options.space_ttls,
+                expected
+            );
         }
         let error = with_option(yaml, "q:*=10s").unwrap_err();
         assert!(error.contains("write one of p:*, carts:*"), "{error}");

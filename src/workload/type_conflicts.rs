@@ -183,7 +183,11 @@ mod tests {
             ),
         ] {
             let plan = crate::parse(&format!("keys: {keys}\nphases: [ {phases} ]")).unwrap();
-            assert_eq!(warning(&plan).is_some(), conflicts, "{keys} {phases}");
+            assert_eq!(
+                warning(plan.first()).is_some(),
+                conflicts,
+                "{keys} {phases}"
+            );
         }
     }
 }

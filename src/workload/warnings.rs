@@ -9,39 +9,29 @@ use cachebench_model::command_table::Command;
 use cachebench_model::plan::Expectation;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{
-    Action, Capacity, ClockKind, GeneratedValues, LRU_TICK, Load, Operation, Phase, Plan,
-    SizeDistribution, Target, TraceFormat, Values, Variant,
+    Action, Capacity, ClockKind, Experiment, GeneratedValues, LRU_TICK, Load, Operation, Phase,
+    Plan, SizeDistribution, Target, TraceFormat, Values,
 };
 use cachebench_model::{Family, PolicyKind};
+use cachebench_support::lists::distinct;
 use cachebench_support::words;
 
 const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
 
-/// The warnings for `plan`, one sentence each.
-pub fn warnings(plan: &Plan) -> Vec<String> {
-    let of_runs = plan.own_plans().iter().flat_map(|own| {
-        [
-            nothing_is_evicted(own),
-            latency_of_a_closed_loop(own),
-            keys_blocks_others(own),
-        ]
-    });
-    distinct(
-        warnings_without_server(plan)
-            .into_iter()
-            .chain(of_runs.flatten()),
-    )
+/// The warnings for `experiment`, one sentence each.
+pub fn warnings(experiment: &Experiment) -> Vec<String> {
+    let of_runs = experiment
+        .plans()
+        .flat_map(|plan| [latency_of_a_closed_loop(plan), keys_blocks_others(plan)]);
+    let evictions = nothing_is_evicted(experiment);
+    let all = warnings_without_server(experiment).into_iter();
+    distinct(all.chain(evictions).chain(of_runs.flatten()))
 }
 
 /// Those of the [`warnings`] that also hold for a simulation, which chooses its own caches and has no replies.
-pub fn warnings_without_server(plan: &Plan) -> Vec<String> {
-    let all = plan.own_plans().iter().flat_map(of_one);
-    distinct(all.chain(super::prerequisites::unmet(plan, &|_, _| None)))
-}
-
-fn distinct(all: impl Iterator<Item = String>) -> Vec<String> {
-    let mut seen = BTreeSet::new();
-    all.filter(|text| seen.insert(text.clone())).collect()
+pub fn warnings_without_server(experiment: &Experiment) -> Vec<String> {
+    let all = experiment.plans().flat_map(of_one);
+    distinct(all.chain(super::prerequisites::unmet(experiment, &|_, _| None)))
 }
 
 fn of_one(plan: &Plan) -> Vec<String> {
@@ -96,18 +86,15 @@ fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
     unknown.map(warning).collect()
 }
 
-/// The RDB files that the servers load at their start, if these exist.
-pub fn snapshots(plan: &Plan) -> impl Iterator<Item = PathBuf> {
-    plan.variants.iter().filter_map(|variant| {
-        let [folder, file] = ["dir", "dbfilename"].map(|name| directive(plan, variant, name));
-        folder.or(file)?;
-        Some(Path::new(folder.unwrap_or(".")).join(file.unwrap_or("dump.rdb")))
-    })
+/// The RDB file that the server loads at its start, if that exists.
+pub fn snapshot(plan: &Plan) -> Option<PathBuf> {
+    let [folder, file] = ["dir", "dbfilename"].map(|name| directive(plan, name));
+    folder.or(file)?;
+    Some(Path::new(folder.unwrap_or(".")).join(file.unwrap_or("dump.rdb")))
 }
 
 fn lru_without_ticks(plan: &Plan) -> Option<String> {
-    let is_sampled_lru =
-        |variant: &Variant| PolicyKind::of(eviction::policy(plan, variant)).family == Family::Lru;
+    let is_sampled_lru = PolicyKind::of(eviction::policy(plan)).family == Family::Lru;
     let loads = plan
         .phases
         .iter()
@@ -126,7 +113,7 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
         Action::Pause(_) => true,
     });
     if plan.asks_for_survival()
-        && plan.variants.iter().any(is_sampled_lru)
+        && is_sampled_lru
         && loads > 1
         && counted
         && plan.settle < LRU_TICK
@@ -141,28 +128,25 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
     None
 }
 
-pub(super) fn is_limited(plan: &Plan, variant: &Variant) -> bool {
-    eviction::written_limit(plan, variant) != Capacity::AsConfigured
+pub(super) fn is_limited(plan: &Plan) -> bool {
+    eviction::written_limit(plan) != Capacity::AsConfigured
 }
 
-fn nothing_is_evicted(plan: &Plan) -> Option<String> {
+fn nothing_is_evicted(experiment: &Experiment) -> Option<String> {
     // On a cluster, the survival check finds keys that were lost in a failover, so it needs no evictions.
     // memcached always has a limit, and evicts by default.
-    let is_ours =
-        !plan.target.is_external() && !plan.target.is_cluster() && !plan.is_on_memcached();
-    if is_ours
-        && plan.asks_for_survival()
-        && !plan
-            .variants
-            .iter()
-            .any(|variant| is_limited(plan, variant))
-    {
+    let is_ours = |plan: &Plan| {
+        !plan.target.is_external() && !plan.target.is_cluster() && !plan.is_on_memcached()
+    };
+    if !experiment.plans().all(is_ours) || !experiment.first().asks_for_survival() {
+        return None;
+    }
+    if !experiment.plans().any(is_limited) {
         return Some("the server has no memory limit, so it evicts no keys; write capacity: { keys: 6000 } or capacity: { bytes: \
             2mb }".to_owned());
     }
-    let evicts =
-        |variant: &Variant| !PolicyKind::of(eviction::policy(plan, variant)).evicts_nothing();
-    if is_ours && plan.asks_for_survival() && !plan.variants.iter().any(evicts) {
+    let evicts = |plan| !PolicyKind::of(eviction::policy(plan)).evicts_nothing();
+    if !experiment.plans().any(evicts) {
         return Some("no variant has an eviction policy, so the server evicts no keys; write one, as in compare: { \
             maxmemory-policy: [allkeys-lru] }".to_owned());
     }
@@ -184,12 +168,8 @@ fn sizes_are_unknown(plan: &Plan) -> Option<String> {
 pub fn default_sizes(plan: &Plan) -> Option<String> {
     let is_default = matches!(&plan.values, Values::Sized(values) if values.sizes == SizeDistribution::Fixed(DEFAULT_BYTES));
     let in_bytes = !matches!(plan.capacity, Capacity::Keys(_));
-    let is_limited = plan
-        .variants
-        .iter()
-        .any(|variant| is_limited(plan, variant));
     let is_default = is_default && !plan.has_traces_with_replies;
-    (is_default && in_bytes && is_limited).then(|| {
+    (is_default && in_bytes && is_limited(plan)).then(|| {
         format!(
             "the trace does not contain the sizes of values that are only read, so they get {DEFAULT_BYTES} bytes each, and the hit \
              ratio may be wrong; write their usual size, as in values: {{ fixed: 10kb }}, or without a workload --values 10kb"

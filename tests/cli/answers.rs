@@ -62,7 +62,9 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
         &|_, _| Ok(()),
     );
     let mut plan = plan.unwrap_or_else(|problems| panic!("{problems}"));
-    (plan.repeat, plan.capacity_tolerance) = (1, 1.0);
+    for own in plan.plans_mut() {
+        (own.repeat, own.capacity_tolerance) = (1, 1.0);
+    }
     let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     crate::one_screen::must_fit(&recording);
     // Other tests keep the machine busy, and the answer would then leave the speed out.

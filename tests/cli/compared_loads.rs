@@ -64,7 +64,12 @@ fn each_target_gets_each_load_with_its_own_password() {
         "the embedded server holds the larger values"
     );
     assert_eq!(recording.variants[4].label, "embedded / values 10b");
-    assert!(recording.plan.loads().all(|load| load.pipeline == 2));
+    assert!(
+        recording
+            .first_plan()
+            .loads()
+            .all(|load| load.pipeline == 2)
+    );
     let page = place.text("out/report.html");
     assert!(servers.iter().all(|server| page.contains(&server.url())));
     for shown in [

@@ -34,13 +34,18 @@ fn the_example_has_the_plan_and_the_results_of_this_version() {
     let kept = kept_recording();
     let text = fs::read_to_string(in_project("workloads/lru_flood.yaml")).unwrap();
     let mut plan = workload::parse(&text).unwrap();
-    assert!(plan == kept.plan, "the example has another plan; {RENEW}");
-    plan.repeat = 1;
+    assert!(
+        plan == kept.experiment,
+        "the example has another plan; {RENEW}"
+    );
+    for own in plan.plans_mut() {
+        own.repeat = 1;
+    }
     let fresh = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     assert_eq!(kept.cachebench, fresh.cachebench, "{RENEW}");
     assert_eq!(kept.variants.len(), fresh.variants.len(), "{RENEW}");
     for recording in [&kept, &fresh] {
-        assert_eq!(recording.expectations.len(), plan.expect.len());
+        assert_eq!(recording.expectations.len(), plan.first().expect.len());
         for verdict in &recording.expectations {
             assert!(verdict.held, "{verdict:?}");
         }

@@ -49,7 +49,13 @@ fn each_command_takes_an_example_with_a_trace() {
     );
     run.must_be(0, &["cachebench init moving_readers"]);
     let recording = cachebench_stored::read::read(&empty.path().join("a")).unwrap();
-    let trace = recording.plan.loads().next().unwrap().recorded.clone();
+    let trace = recording
+        .first_plan()
+        .loads()
+        .next()
+        .unwrap()
+        .recorded
+        .clone();
     let bytes = shipped("traces/moving_readers.csv").len() as u64;
     assert_eq!(trace.unwrap().content.unwrap().bytes, bytes);
     for line in [

@@ -97,7 +97,7 @@ fn the_refills_of_a_table_are_learned_with_or_without_a_workload() {
             "run workload.yaml",
         ] {
             assert_eq!(misses(&place, line), [100], "{line}");
-            let plan = place.recording().plan;
+            let plan = place.recording().first_plan().clone();
             assert!(plan.loads().all(|load| load.reacts() == learns), "{line}");
         }
     }

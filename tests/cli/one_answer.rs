@@ -78,7 +78,9 @@ pub(crate) fn must_agree(recording: &Recording) {
         "How many hits?",
         "How evenly?",
     ] {
-        question.clone_into(&mut asked.plan.question);
+        for own in asked.experiment.plans_mut() {
+            question.clone_into(&mut own.question);
+        }
         assert_eq!(answer(&asked), figures.answer);
     }
     let folder = tempfile::tempdir().unwrap();
@@ -227,9 +229,13 @@ fn no_side_is_worse_within_the_tolerance_of_the_calibration() {
     let mut first = run(&format!(
         "{CACHE}{KEYS}capacity: {{ keys: 80 }}\nphases: [ save, read ]"
     ));
-    first.plan.capacity_tolerance = 0.02;
+    for own in first.experiment.plans_mut() {
+        own.capacity_tolerance = 0.02;
+    }
     // Results that repeat exactly have no such error.
-    first.plan.target = REAL_CLOCK;
+    for own in first.experiment.plans_mut() {
+        own.target = REAL_CLOCK;
+    }
     let with = |hits, bytes| {
         let mut recording = first.clone();
         let only = &mut recording.variants[0].repetitions[0];
@@ -264,7 +270,9 @@ fn no_side_is_worse_within_the_tolerance_of_the_calibration() {
 #[test]
 fn sides_that_differ_only_in_speed_agree_otherwise() {
     let mut slow = run(&format!("{KEYS}phases: [ save, read ]"));
-    slow.plan.target = REAL_CLOCK;
+    for own in slow.experiment.plans_mut() {
+        own.target = REAL_CLOCK;
+    }
     // A pause of the machine would explain the difference.
     slow.variants[0].repetitions[0].timeline.clear();
     slow.variants[0].repetitions[0].phases[1].elapsed_s = 1000.0;

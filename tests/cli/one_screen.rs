@@ -60,7 +60,7 @@ pub(crate) fn must_fit(recording: &Recording) {
     write_recording(recording, folder.path()).unwrap();
     has(
         &one_screen(folder.path(), "report ."),
-        &[&recording.plan.question],
+        &[&recording.first_plan().question],
     );
 }
 

@@ -24,7 +24,7 @@ fn policies_and_sizes_on_the_command_line_are_compared() {
         "run web.csv --capacity 2mb,4mb --policy lfu,allkeys-lru --out out",
     );
     let recording = place.recording();
-    assert_eq!(recording.plan.name, "web");
+    assert_eq!(recording.first_plan().name, "web");
     assert_eq!(recording.variants.len(), 4);
     for variant in &recording.variants {
         let phase = &variant.repetitions[0].phases[0];

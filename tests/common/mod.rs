@@ -14,6 +14,7 @@ pub(crate) mod memcached;
 #[path = "../../embedded-server/tests/common/wait.rs"]
 pub(crate) mod wait;
 
+use cachebench_model::plan::Experiment;
 use std::ffi::OsStr;
 use std::fs;
 use std::net::{Ipv4Addr, TcpStream, UdpSocket};
@@ -25,7 +26,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::Recording;
 use cachebench_runner as runner;
 use cachebench_runner::{Observer, RunError};
@@ -41,7 +41,7 @@ const PORTS: Range<u32> = 30_000..32_768;
 
 /// Runs `plan` in this process, with a limit for a run that never ends.
 pub(crate) fn run_plan(
-    plan: &Plan,
+    plan: &Experiment,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
 ) -> Result<Recording, RunError> {

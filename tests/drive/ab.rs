@@ -2,10 +2,11 @@
 //!
 //! The effects are so large that a busy machine does not change the verdicts.
 
+use cachebench_model::plan::Experiment;
 use std::time::Duration;
 
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::{Address, Endpoint, Plan, Target};
+use cachebench_model::plan::{Address, Endpoint, Target};
 use cachebench_model::recording::records::Outcome;
 use cachebench_runner::RunError;
 use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
@@ -45,13 +46,17 @@ fn embedded() -> Handle {
     Server::start(options).expect("a server")
 }
 
-fn plan_at(server: &Handle, yaml: &str) -> Plan {
+fn plan_at(server: &Handle, yaml: &str) -> Experiment {
     let mut plan = workload::parse(yaml).expect("a workload without flaws");
-    plan.keys.name.before.insert_str(0, "cachebench:test:");
-    plan.target = Target::Endpoint(Endpoint::at(Address::Tcp {
-        host: "127.0.0.1".to_owned(),
-        port: server.addr().port(),
-    }));
+    for own in plan.plans_mut() {
+        own.keys.name.before.insert_str(0, "cachebench:test:");
+    }
+    for own in plan.plans_mut() {
+        own.target = Target::Endpoint(Endpoint::at(Address::Tcp {
+            host: "127.0.0.1".to_owned(),
+            port: server.addr().port(),
+        }));
+    }
     plan
 }
 
@@ -63,7 +68,7 @@ fn only(metrics: &[AbMetric]) -> Rules {
 
 /// Measures the last phase. `after_pair` gets the number of each pair when it is complete.
 fn tested(
-    [baseline, candidate]: &[Plan; 2],
+    [baseline, candidate]: &[Experiment; 2],
     (rules, time_limit): (&Rules, Option<Duration>),
     mut after_pair: impl FnMut(usize),
 ) -> Result<AbResult, RunError> {
@@ -73,7 +78,7 @@ fn tested(
         baseline,
         candidate,
         variant: 0,
-        phase: baseline.phases.len() - 1,
+        phase: baseline.first().phases.len() - 1,
         timing: TIMING,
     };
     let mut observer = |progress: AbProgress, _: Option<&Judgement>| {
@@ -84,7 +89,7 @@ fn tested(
     measure(&test, rules, time_limit, &mut observer, &StopFlag::new())
 }
 
-fn result(plans: &[Plan; 2], rules: &Rules) -> AbResult {
+fn result(plans: &[Experiment; 2], rules: &Rules) -> AbResult {
     tested(plans, (rules, None), |_| ()).expect("a result")
 }
 
@@ -192,8 +197,10 @@ fn equal_external_servers_pass_whatever_else_they_hold() {
 fn one_server_is_not_compared_with_itself_in_what_it_shares() {
     let server = embedded();
     let mut plans = [0, 1].map(|_| plan_at(&server, FILLING));
-    if let Target::Endpoint(endpoint) = &mut plans[1].target {
-        endpoint.database = 1;
+    for own in plans[1].plans_mut() {
+        if let Target::Endpoint(endpoint) = &mut own.target {
+            endpoint.database = 1;
+        }
     }
     let shared = [
         AbMetric::HitRatio,

@@ -149,7 +149,7 @@ expect: [ ioredis-6: mix.recovery > 0s ]
     let recording = run(&plan, |_| ()).expect("a run");
     let recovery = |variant: usize, measure| {
         let metric = AnyMetric::Phase(0, Part::Whole, measure);
-        let value = Selector::of(&plan, metric)?.value(&recording.variants[variant]);
+        let value = Selector::of(plan.first(), metric)?.value(&recording.variants[variant]);
         value.filter(|value| value.is_finite())
     };
     for variant in [0, 1] {

@@ -1,5 +1,6 @@
 //! Tests runs on clusters: redirections, slot migration and failover.
 
+use cachebench_model::plan::Experiment;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use std::time::Duration;
 
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::{Access, StopFlag, StoredValue, read_back, run_for_each_key};
-use cachebench_model::plan::{Address, Endpoint, Operation, Plan, Target};
+use cachebench_model::plan::{Address, Endpoint, Operation, Target};
 use cachebench_model::recording::records::{EventRecord, Outcome};
 use cachebench_runner::Event;
 use cachebench_traffic::phase::encode::Encoder;
@@ -49,15 +50,17 @@ fn cluster_with(
 }
 
 /// Makes an existing cluster the target of a plan.
-pub(crate) fn at_endpoint(plan: &mut Plan, cluster: &EmbeddedCluster) {
+pub(crate) fn at_endpoint(plan: &mut Experiment, cluster: &EmbeddedCluster) {
     let first = cluster.addresses()[0];
-    plan.target = Target::Endpoint(Endpoint {
-        cluster: true,
-        ..Endpoint::at(Address::Tcp {
-            host: "127.0.0.1".into(),
-            port: first.port(),
-        })
-    });
+    for own in plan.plans_mut() {
+        own.target = Target::Endpoint(Endpoint {
+            cluster: true,
+            ..Endpoint::at(Address::Tcp {
+                host: "127.0.0.1".into(),
+                port: first.port(),
+            })
+        });
+    }
 }
 
 /// Sends an inline command to a node and returns the first line of the reply.
@@ -141,7 +144,7 @@ fn requests_follow_slots_that_have_moved_and_that_are_moving() {
     };
     let yaml = format!("keys: {{ count: {KEYS} }}\nphases: [save: {{ keys: all }}]");
     let plan = workload::parse(&yaml).expect("a workload without flaws");
-    let encoder = Encoder::without_values(&plan.keys, &Operation::exists());
+    let encoder = Encoder::without_values(&plan.first().keys, &Operation::exists());
     let limit = Duration::from_secs(10);
     let look =
         || run_for_each_key(&access, &encoder, 0..KEYS, limit, &StopFlag::new()).expect("found");
@@ -165,7 +168,7 @@ fn the_address_of_one_node_leads_to_the_whole_cluster() {
         workload::parse(&yaml).expect("a workload")
     };
     let recording = run(&plan("seed: 1"), |_| ()).expect("a recording");
-    assert!(recording.plan.target.is_cluster());
+    assert!(recording.first_plan().target.is_cluster());
     assert_eq!(phases(&recording)[1].hits, 300);
     for node in cluster.addresses() {
         assert_eq!(ask(node, "DBSIZE"), ":0");
@@ -189,7 +192,9 @@ phases: [save]
         };
         match workload::load("w.yaml", yaml, &overrides)
             .expect("a workload")
+            .first()
             .target
+            .clone()
         {
             Target::Endpoint(endpoint) => endpoint,
             other => panic!("{other:?}"),
@@ -237,7 +242,7 @@ phases: [save: { keys: all, clients: 2 }, read: { keys: all }]
             cluster: Some(Arc::clone(&map)),
             ..Access::plain(nodes[0], Duration::from_secs(5))
         };
-        let encoder = Encoder::without_values(&plan.keys, &Operation::exists());
+        let encoder = Encoder::without_values(&plan.first().keys, &Operation::exists());
         let limit = Duration::from_secs(10);
         run_for_each_key(&access, &encoder, 0..300, limit, &StopFlag::new()).expect("followed");
         assert!(
@@ -324,7 +329,7 @@ fn deeds(yaml: &str) -> (Vec<EventRecord>, u64) {
     deeds_of(&workload::parse(yaml).expect("a workload without flaws"))
 }
 
-fn deeds_of(plan: &Plan) -> (Vec<EventRecord>, u64) {
+fn deeds_of(plan: &Experiment) -> (Vec<EventRecord>, u64) {
     let recording = run(plan, |_| ()).expect("a recording");
     let repetition = &recording.variants[0].repetitions[0];
     let failure = |event: &&EventRecord| event.failure.is_some();
@@ -394,7 +399,7 @@ survival: { groups: { all: 0..500 } }
         masters: 3,
         replicas: 1,
     };
-    assert_eq!(plan.target, expected);
+    assert_eq!(plan.first().target, expected);
     let (events, accounted_for) = deeds_of(&plan);
     assert_eq!(
         whats(&events),
@@ -582,7 +587,7 @@ events:
 ",
     )
     .expect("a workload without flaws");
-    let Target::Endpoint(endpoint) = &mut plan.target else {
+    let Target::Endpoint(endpoint) = &mut plan.variants[0].plan.target else {
         panic!("an endpoint");
     };
     endpoint.address = Address::Tcp {
@@ -766,7 +771,7 @@ fn a_dead_node_causes_a_single_timeout() {
     cluster.kill(1);
     let plan = workload::parse("{ keys: { count: 500 }, phases: [save: { keys: all }] }");
     let plan = plan.expect("a workload without flaws");
-    let encoder = Encoder::without_values(&plan.keys, &Operation::get());
+    let encoder = Encoder::without_values(&plan.first().keys, &Operation::get());
     let keys: Vec<u64> = (0..500).collect();
     let waits = (Duration::from_secs(10), Duration::ZERO);
     let found = read_back(&access, &encoder, &keys, waits, &StopFlag::new()).expect("found");
@@ -888,7 +893,9 @@ phases: [ save: { keys: all } ]
 ",
     )
     .expect("a workload without flaws");
-    plan.keys.name.before.insert_str(0, "cachebench:still:");
+    for own in plan.plans_mut() {
+        own.keys.name.before.insert_str(0, "cachebench:still:");
+    }
     at_endpoint(&mut plan, &cluster);
     let mut held = None;
     let recording = run(&plan, |event| {

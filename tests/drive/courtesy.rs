@@ -1,11 +1,12 @@
 //! Tests that runs on an external server leave its data and settings as they were.
 
+use cachebench_model::plan::Experiment;
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::{Plan, Target};
+use cachebench_model::plan::Target;
 use cachebench_model::recording::records::Outcome;
 use cachebench_runner::{Event, RunError};
 use cachebench_workload::{Changes, load};
@@ -77,8 +78,10 @@ fn a_memory_limit_never_evicts_keys_of_other_clients() {
         &TWICE.replace("repeat: 2", "capacity: { keys: 50 }"),
         Allow::All,
     );
-    if let Target::Endpoint(endpoint) = &mut plan.target {
-        endpoint.allow_flush = false;
+    for own in plan.plans_mut() {
+        if let Target::Endpoint(endpoint) = &mut own.target {
+            endpoint.allow_flush = false;
+        }
     }
     let error = run(&plan, |_| ()).expect_err("a refusal");
     assert!(
@@ -116,8 +119,10 @@ fn no_directive_evicts_keys_of_other_clients() {
         let yaml = TWICE.replace("repeat: 2", limit);
         for allow_flush in [false, true] {
             let mut plan = plan_for(&server, &yaml, Allow::All);
-            if let Target::Endpoint(endpoint) = &mut plan.target {
-                endpoint.allow_flush = allow_flush;
+            for own in plan.plans_mut() {
+                if let Target::Endpoint(endpoint) = &mut own.target {
+                    endpoint.allow_flush = allow_flush;
+                }
             }
             let error = run(&plan, |_| ()).expect_err("a refusal");
             assert!(
@@ -149,8 +154,10 @@ fn an_eviction_policy_is_rejected_if_the_server_has_a_memory_limit() {
         .expect("SET");
     let yaml = TWICE.replace("repeat: 2", "compare: { maxmemory-policy: [allkeys-lru] }");
     let mut plan = plan_for(&server, &yaml, Allow::All);
-    if let Target::Endpoint(endpoint) = &mut plan.target {
-        endpoint.allow_flush = false;
+    for own in plan.plans_mut() {
+        if let Target::Endpoint(endpoint) = &mut own.target {
+            endpoint.allow_flush = false;
+        }
     }
     run(&plan, |_| ()).expect_err("a refusal");
     redis::cmd("CONFIG")
@@ -197,7 +204,7 @@ fn changed_directives_are_restored() {
 }
 
 /// Parses `yaml` as the command line does with `--target` and `--allow`.
-pub(crate) fn plan_with(server: &Server, yaml: &str, file: &str, allow: &[&str]) -> Plan {
+pub(crate) fn plan_with(server: &Server, yaml: &str, file: &str, allow: &[&str]) -> Experiment {
     let overrides = Changes {
         target: Some(server.url()),
         allow: allow.iter().map(|name| (*name).to_owned()).collect(),
@@ -428,7 +435,7 @@ fn directives_are_changed_by_one_run_at_a_time() {
     run(&plan, |event| {
         if matches!(event, Event::PhaseBegan { phase: 1, .. }) {
             refusals = [&other, &plain]
-                .map(|plan| run(plan, |_| ()).expect_err("a refusal").to_string())
+                .map(|plan| run(&plan, |_| ()).expect_err("a refusal").to_string())
                 .into();
         }
     })
@@ -572,8 +579,10 @@ fn a_user_without_info_evicts_no_keys_of_others() {
         .expect("ACL");
     let yaml = "keys: { count: 1000 }\nvalues: { fixed: 10kb }\nphases: [ save: { keys: all } ]";
     let mut plan = plan_with(&server, yaml, "w.yaml", &[]);
-    if let Target::Endpoint(endpoint) = &mut plan.target {
-        (endpoint.user, endpoint.password) = ("ada".to_owned(), "secret".to_owned());
+    for own in plan.plans_mut() {
+        if let Target::Endpoint(endpoint) = &mut own.target {
+            (endpoint.user, endpoint.password) = ("ada".to_owned(), "secret".to_owned());
+        }
     }
     redis::cmd("SELECT")
         .arg(3)

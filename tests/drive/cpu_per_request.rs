@@ -1,6 +1,6 @@
 //! Tests the server's CPU time per request on each kind of target.
 
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 use cachebench_model::recording::records::Recording;
 use cachebench_workload as workload;
 use cachebench_workload::objectives::{add_objectives, objective};
@@ -17,10 +17,10 @@ expect: [ mix.cpu_per_request < 1s ]
 ";
 
 /// Runs the plan with an objective that no server meets. Returns the recording and the measured value.
-fn measured(mut plan: Plan) -> (Recording, f64) {
+fn measured(mut plan: Experiment) -> (Recording, f64) {
     let objectives =
-        objective("--objective", "cpu_per_request < 1ns", &plan).expect("an objective");
-    add_objectives(&mut plan, &objectives).expect("no read-back");
+        objective("--objective", "cpu_per_request < 1ns", plan.first()).expect("an objective");
+    add_objectives(&mut plan.variants[0].plan, &objectives).expect("no read-back");
     let recording = run(&plan, |_| ()).expect("a recording");
     let [expected, objective] = recording.expectations.as_slice() else {
         panic!("{:?}", recording.expectations)
@@ -69,7 +69,9 @@ fn that_of_an_external_cluster_is_the_sum_of_its_nodes() {
     };
     let mut plan =
         workload::parse(&WORKLOAD.replace("2k", "5k")).expect("a workload without flaws");
-    plan.keys.name.before.insert_str(0, "cachebench:test:");
+    for own in plan.plans_mut() {
+        own.keys.name.before.insert_str(0, "cachebench:test:");
+    }
     at_endpoint(&mut plan, &nodes);
     let before_s = used_s();
     let (_, value) = measured(plan);

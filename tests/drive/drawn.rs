@@ -140,15 +140,21 @@ fn optimal_and_measured(yaml: &str, folder: &std::path::Path) -> Option<(Option<
         "the optimal hit ratio of a server with keys",
     )?;
     let mut plan = workload::parse(yaml).expect("a workload without flaws");
-    plan.target = Target::Spawn { program };
+    for own in plan.plans_mut() {
+        own.target = Target::Spawn {
+            program: program.clone(),
+        };
+    }
     let directive = |name: &str, value: &str| Directive {
         name: name.to_owned(),
         value: value.to_owned(),
     };
-    plan.directives = vec![
-        directive("dir", &folder.display().to_string()),
-        directive("dbfilename", "dump.rdb"),
-    ];
+    for own in plan.plans_mut() {
+        own.directives = vec![
+            directive("dir", &folder.display().to_string()),
+            directive("dbfilename", "dump.rdb"),
+        ];
+    }
     let recording = run(&plan, |_| {}).expect("a recording");
     let last = phases(&recording).last().expect("a phase");
     let ideal = last.drawn.as_ref().and_then(|drawn| drawn.ideal);

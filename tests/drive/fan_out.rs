@@ -99,10 +99,12 @@ phases: [ fan_out: { channels: 3, subscribers: 7, count: 3k, clients: 2, pipelin
 ",
             Allow::Nothing,
         );
-        if let (cachebench_model::plan::Target::Endpoint(endpoint), "resp3") =
-            (&mut plan.target, protocol)
-        {
-            endpoint.protocol = cachebench_model::plan::Protocol::Resp3;
+        for own in plan.plans_mut() {
+            if let (cachebench_model::plan::Target::Endpoint(endpoint), "resp3") =
+                (&mut own.target, protocol)
+            {
+                endpoint.protocol = cachebench_model::plan::Protocol::Resp3;
+            }
         }
         let recording = run(&plan, |_| ()).expect("a recording");
         let record = fan_out(&recording);

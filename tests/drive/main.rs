@@ -45,7 +45,8 @@ mod threads;
 mod trouble;
 
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::{Address, Endpoint, Plan, Target};
+use cachebench_model::plan::Experiment;
+use cachebench_model::plan::{Address, Endpoint, Target};
 use cachebench_model::recording::records::{PhaseRecord, Recording};
 use cachebench_runner::{Event, Observer, RunError};
 use cachebench_workload as workload;
@@ -57,18 +58,19 @@ fn redis(directives: &[&str]) -> Option<Server> {
 }
 
 /// Parses the workload `yaml` with `server` as the target. The run gets the permissions `allow` on this server.
-fn plan_for(server: &Server, yaml: &str, allow: Allow) -> Plan {
+fn plan_for(server: &Server, yaml: &str, allow: Allow) -> Experiment {
     let mut plan = workload::parse(yaml).expect("a workload without flaws");
-    plan.keys.name.before.insert_str(0, "cachebench:test:");
-    let host = "127.0.0.1".to_owned();
-    plan.target = Target::Endpoint(Endpoint {
-        allow_flush: allow == Allow::All,
-        allow_config: allow == Allow::All,
-        ..Endpoint::at(Address::Tcp {
-            host,
-            port: server.port,
-        })
-    });
+    for own in plan.plans_mut() {
+        own.keys.name.before.insert_str(0, "cachebench:test:");
+        own.target = Target::Endpoint(Endpoint {
+            allow_flush: allow == Allow::All,
+            allow_config: allow == Allow::All,
+            ..Endpoint::at(Address::Tcp {
+                host: "127.0.0.1".to_owned(),
+                port: server.port,
+            })
+        });
+    }
     plan
 }
 
@@ -88,7 +90,7 @@ impl<F: FnMut(Event<'_>)> Observer for Each<F> {
     }
 }
 
-fn run(plan: &Plan, on: impl FnMut(Event<'_>)) -> Result<Recording, RunError> {
+fn run(plan: &Experiment, on: impl FnMut(Event<'_>)) -> Result<Recording, RunError> {
     common::run_plan(plan, &mut Each(on), &StopFlag::new())
 }
 

@@ -160,9 +160,13 @@ fn the_number_of_surviving_keys_equals_the_capacity() {
 fn exact_lru_keeps_exactly_the_read_keys() {
     let yaml = include_str!("../../workloads/lru_flood.yaml");
     let mut plan = workload::parse(yaml).expect("a workload without flaws");
-    plan.repeat = 1;
+    for own in plan.plans_mut() {
+        own.repeat = 1;
+    }
     plan.variants.truncate(1);
-    plan.expect.clear();
+    for own in plan.plans_mut() {
+        own.expect.clear();
+    }
     for directive in &mut plan.variants[0].directives {
         directive.value = "allkeys-lru-exact".to_owned();
     }
@@ -195,7 +199,7 @@ compare: { maxmemory-policy: [allkeys-lru, allkeys-lru-exact, allkeys-random] }
 #[test]
 fn the_virtual_clock_advances_within_a_phase() {
     let plan = workload::parse(MIX).expect("a workload without flaws");
-    assert_eq!(plan.nominal_rate, Some(1000.0));
+    assert_eq!(plan.first().nominal_rate, Some(1000.0));
     let recording = run(&plan, |_| ()).expect("a recording");
     let hit_ratios: Vec<_> = repetitions(&recording)
         .map(|repetition| repetition.phases[0].hits as f64 / 30_000.0)

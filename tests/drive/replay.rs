@@ -493,7 +493,8 @@ fn the_keys_of_a_replay_come_from_its_trace() {
     let plan = load(&file, yaml, &Changes::default()).unwrap_or_else(|error| panic!("{error}"));
     let recording = run(&plan, |_| ()).expect("a recording");
     assert_eq!((only(&recording).hits, only(&recording).misses), (1, 2));
-    let cachebench_model::plan::Action::Load(load) = &recording.plan.phases[0].action else {
+    let cachebench_model::plan::Action::Load(load) = &recording.first_plan().phases[0].action
+    else {
         panic!("a replay")
     };
     let content = load

@@ -128,7 +128,9 @@ expect: [mix.unanswered == 20, mix.errors == 20, mix.error_rate > 0%]
     assert_eq!(held[..2], [(Some(20.0), true); 2]);
     assert!(held[2].1, "{held:?}");
     // If the workload has no expectations, a gate checks the errors itself.
-    recording.plan.expect.clear();
+    for own in recording.experiment.plans_mut() {
+        own.expect.clear();
+    }
     assert_eq!(decide(&recording)[0].unanswered, 20);
 }
 
@@ -140,7 +142,9 @@ fn requests_waiting_for_a_free_connection_are_not_late() {
     let yaml = OPEN.replace("get, pipeline: 200", "set, pipeline: 1");
     let yaml = yaml.replace("for: 3s, rate: 5k/s", "count: 5000, rate: 2k/s");
     let mut plan = plan_for(&server, &yaml, Allow::Nothing);
-    plan.timeouts.request = Duration::from_secs(600);
+    for own in plan.plans_mut() {
+        own.timeouts.request = Duration::from_secs(600);
+    }
     // The pause begins before the first request and ends by a count, and the phase waits for all replies, however busy the machine is.
     let recording = run(&plan, |event| match event {
         Event::PhaseBegan { phase: 1, .. } => server.ask("CLIENT PAUSE 600000 WRITE"),
@@ -194,7 +198,9 @@ fn midway(mut act: impl FnMut()) -> impl FnMut(Event<'_>) {
 fn results_before_the_death_of_the_server_are_kept() {
     let Some(mut server) = redis(&[]) else { return };
     let mut plan = plan_for(&server, &OPEN.replace("3s", "1d"), Allow::Nothing);
-    plan.timeouts.unreachable = Duration::from_millis(300);
+    for own in plan.plans_mut() {
+        own.timeouts.unreachable = Duration::from_millis(300);
+    }
     let recording = run(&plan, midway(|| server.kill())).expect("a recording");
     let Outcome::Failed(why) = &recording.outcome else {
         panic!("{:?}", recording.outcome)
@@ -294,11 +300,15 @@ impl Mortal {
 fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
     let Some(server) = Mortal::new() else { return };
     let mut baseline = workload::parse(OPEN).expect("a workload without flaws");
-    baseline.target = Target::Spawn {
-        program: "redis-server".into(),
-    };
+    for own in baseline.plans_mut() {
+        own.target = Target::Spawn {
+            program: "redis-server".into(),
+        };
+    }
     let mut candidate = baseline.clone();
-    candidate.target = server.target();
+    for own in candidate.plans_mut() {
+        own.target = server.target();
+    }
     let length = Duration::from_millis(10);
     let test = AbTest {
         traces: &Default::default(),
@@ -343,7 +353,9 @@ fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
 fn a_killed_spawned_server_is_reported_with_its_log() {
     let Some(server) = Mortal::new() else { return };
     let mut plan = workload::parse(WITHOUT_END).expect("a workload without flaws");
-    plan.target = server.target();
+    for own in plan.plans_mut() {
+        own.target = server.target();
+    }
     let recording = run(&plan, midway(|| server.kill())).expect("a recording");
     assert_ended(
         &recording,
@@ -404,7 +416,9 @@ fn a_timed_out_request_is_an_error_with_its_latency() {
     let id = server.info("process_id").to_string();
     let yaml = OPEN.replace("for: 3s", "count: 15k");
     let mut plan = plan_for(&server, &yaml, Allow::Nothing);
-    plan.timeouts.request = Duration::from_millis(200);
+    for own in plan.plans_mut() {
+        own.timeouts.request = Duration::from_millis(200);
+    }
     let mut stop = midway(|| signal(&id, "-STOP"));
     let recording = run(&plan, |event| {
         if let Event::Progress(progress) = &event
@@ -435,12 +449,14 @@ fn a_slow_server_increases_the_median_latency() {
         &OPEN.replace("for: 3s, rate: 5k/s", "count: 2k"),
         Allow::Nothing,
     );
-    if let Target::Endpoint(endpoint) = &mut plan.target {
-        let host = "127.0.0.1".to_owned();
-        endpoint.address = Address::Tcp {
-            host,
-            port: server.port_behind(Duration::from_millis(1)),
-        };
+    for own in plan.plans_mut() {
+        if let Target::Endpoint(endpoint) = &mut own.target {
+            let host = "127.0.0.1".to_owned();
+            endpoint.address = Address::Tcp {
+                host,
+                port: server.port_behind(Duration::from_millis(1)),
+            };
+        }
     }
     let recording = run(&plan, |_| ()).expect("a recording");
     let mix = &phases(&recording)[1];
@@ -492,13 +508,17 @@ fn an_unreachable_server_is_reported() {
 fn the_log_of_a_dead_spawned_server_is_quoted() {
     let Some(server) = redis(&[]) else { return };
     let mut plan = plan_for(&server, OPEN, Allow::Nothing);
-    plan.target = Target::Spawn {
-        program: "redis-server".into(),
-    };
-    plan.directives.push(Directive {
-        name: "no-such-directive".into(),
-        value: "1".into(),
-    });
+    for own in plan.plans_mut() {
+        own.target = Target::Spawn {
+            program: "redis-server".into(),
+        };
+    }
+    for own in plan.plans_mut() {
+        own.directives.push(Directive {
+            name: "no-such-directive".into(),
+            value: "1".into(),
+        });
+    }
     let error = run(&plan, |_| ()).expect_err("no server").to_string();
     assert!(
         error.contains("`redis-server` did not start") && error.contains("no-such-directive"),

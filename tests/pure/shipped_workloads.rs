@@ -1,6 +1,7 @@
 //! Tests the included workloads: each is valid and runs on every server, and randomly changed versions never make the
 //! parser panic.
 
+use cachebench_model::plan::Experiment;
 use std::path::{Path, PathBuf};
 
 use cachebench_model::plan::{Action, ClockKind, PhaseEnd, Plan, Target};
@@ -24,7 +25,7 @@ fn shipped() -> Vec<(PathBuf, String)> {
         .collect()
 }
 
-fn plan(path: &Path, text: &str, target: Option<&str>) -> Plan {
+fn plan(path: &Path, text: &str, target: Option<&str>) -> Experiment {
     // On a real clock, keys would not expire as they do at the nominal rate. The comments of these examples say so.
     let needs_rate = target.is_some()
         && ["intact.yaml", "ttl_jitter.yaml"]
@@ -53,7 +54,10 @@ fn each_is_valid_and_has_no_warnings() {
     assert!(shipped().len() >= 6);
     for (path, text) in shipped() {
         let plan = plan(&path, &text, None);
-        assert_eq!(path.file_stem().unwrap().to_str(), Some(plan.name.as_str()));
+        assert_eq!(
+            path.file_stem().unwrap().to_str(),
+            Some(plan.first().name.as_str())
+        );
         assert_eq!(warnings(&plan), Vec::<String>::new(), "{}", path.display());
         assert!(describe(&plan).lines().count() > 5);
     }
@@ -109,13 +113,16 @@ fn ycsb_property_files_are_the_workloads_that_ship() {
         let shipped = plan(&path, &std::fs::read_to_string(&path).unwrap(), None);
         // The plan has a note about the properties of scans, which are not supported.
         let notes = usize::from(name == "workloade");
-        assert_eq!((read.name.as_str(), read.warnings.len()), (name, notes));
         assert_eq!(
-            (&read.phases, &read.values),
-            (&shipped.phases, &shipped.values),
+            (read.first().name.as_str(), read.first().warnings.len()),
+            (name, notes)
+        );
+        assert_eq!(
+            (&read.first().phases, &read.first().values),
+            (&shipped.first().phases, &shipped.first().values),
             "{name}"
         );
-        assert!(read.keys.count.abs_diff(shipped.keys.count) < 10_000);
+        assert!(read.first().keys.count.abs_diff(shipped.first().keys.count) < 10_000);
     }
 }
 
@@ -126,10 +133,15 @@ fn ycsb_properties_mean_what_they_do_in_ycsb() {
     let run = |more: &str| {
         let text = format!("recordcount=1000\nworkload=core\n{more}");
         let plan = plan(Path::new("workloadx"), &text, None);
-        let loads = plan.phases.into_iter().map(|phase| match phase.action {
-            Action::Load(load) => (load.keys, load.until),
-            Action::Pause(_) => panic!("a pause"),
-        });
+        let loads = plan
+            .first()
+            .phases
+            .clone()
+            .into_iter()
+            .map(|phase| match phase.action {
+                Action::Load(load) => (load.keys, load.until),
+                Action::Pause(_) => panic!("a pause"),
+            });
         loads.collect::<Vec<_>>()
     };
     let elapsed = std::time::Duration::from_secs(2);
@@ -159,7 +171,7 @@ fn ycsb_properties_mean_what_they_do_in_ycsb() {
 #[test]
 fn problems_in_a_property_file_have_its_line() {
     let told = |text: &str| match load("workloadx", text, &Changes::default()) {
-        Ok(plan) => plan.warnings.join("\n"),
+        Ok(plan) => plan.first().warnings.join("\n"),
         Err(problems) => problems.to_string(),
     };
     assert_eq!(
@@ -203,7 +215,7 @@ fn each_file_starts_with_its_question() {
             path.display(),
             lines[2]
         );
-        let question = plan(&path, &text, None).question;
+        let question = plan(&path, &text, None).first().question.clone();
         assert!(
             question.is_empty() || lines[2] == format!("# {question}"),
             "{}",
@@ -234,33 +246,33 @@ fn each_workload_runs_unchanged_on_a_spawned_server() {
         let program = Target::Spawn {
             program: "redis-server".into(),
         };
-        let expected = match here.target.cluster_size() {
+        let expected = match here.first().target.cluster_size() {
             Some((masters, replicas)) => program.into_cluster(masters, replicas),
             None => program,
         };
-        assert_eq!(there.target, expected);
+        assert_eq!(there.first().target, expected);
         // A real server counts its own memory, and has its own LRU clock.
-        let mut here = here;
         let is_own = |name: &str| matches!(name, "memory-like" | "lru-clock-resolution");
-        here.directives.retain(|one| !is_own(&one.name));
-        assert_eq!(
-            Plan {
-                target: here.target.clone(),
-                // Only the embedded server has a virtual clock, which needs a nominal rate.
-                nominal_rate: here.nominal_rate,
-                application: here.application.clone(),
-                variants: here.variants.clone(),
-                compared: here.compared.clone(),
-                rate_source: here.rate_source,
-                ignored_settings: here.ignored_settings.clone(),
-                warnings: here.warnings.clone(),
-                // Acknowledged writes are verified only in workloads with events, which need versions in the values.
-                read_back: here.read_back,
-                values: here.values.clone(),
-                ..there.clone()
-            },
-            here
-        );
+        for index in 0..there.variants.len() {
+            let mut here = here.plan(index).clone();
+            here.directives.retain(|one| !is_own(&one.name));
+            assert_eq!(
+                Plan {
+                    target: here.target.clone(),
+                    // Only the embedded server has a virtual clock, which needs a nominal rate.
+                    nominal_rate: here.nominal_rate,
+                    application: here.application.clone(),
+                    rate_source: here.rate_source,
+                    ignored_settings: here.ignored_settings.clone(),
+                    warnings: here.warnings.clone(),
+                    // Acknowledged writes are verified only in workloads with events, which need versions in the values.
+                    read_back: here.read_back,
+                    values: here.values.clone(),
+                    ..there.plan(index).clone()
+                },
+                here
+            );
+        }
         let asked = describe(&there);
         assert!(
             !asked.contains("allkeys-lru-exact") && !asked.contains("lru-clock-resolution"),
@@ -274,7 +286,9 @@ fn the_virtual_clock_is_used_only_if_all_phases_have_a_count() {
     let clock =
         |phases: &str| match parse(&format!("keys: {{ count: 10 }}\nphases: [ {phases} ]\n"))
             .unwrap()
+            .first()
             .target
+            .clone()
         {
             Target::Embedded { clock } => clock,
             other => panic!("{other:?}"),
@@ -290,7 +304,7 @@ fn keys_on_an_endpoint_get_a_prefix() {
         "name: n\nkeys: { name: \"k{i}\", count: 10 }\nphases: [ save ]\ntarget: redis://host\n",
     )
     .unwrap();
-    assert_eq!(plan.keys.name.before, "cachebench:n:k");
+    assert_eq!(plan.first().keys.name.before, "cachebench:n:k");
 }
 
 /// An endpoint from the command line does not inherit the permissions of the endpoint in the workload file.
@@ -345,8 +359,8 @@ fn overrides_change_only_the_named_setting() {
         },
     )
     .unwrap();
-    assert_eq!((after.seed, after.keys.count), (7, 20_000));
-    assert_eq!(after.directives.last().unwrap().value, "10");
+    assert_eq!((after.first().seed, after.first().keys.count), (7, 20_000));
+    assert_eq!(after.first().directives.last().unwrap().value, "10");
     let clients = |plan: &Plan| {
         plan.phases
             .iter()
@@ -357,12 +371,20 @@ fn overrides_change_only_the_named_setting() {
             .collect::<Vec<_>>()
     };
     assert_eq!(
-        (clients(&before), clients(&after)),
+        (clients(before.first()), clients(after.first())),
         (vec![1, 20], vec![1, 7])
     );
     assert_eq!(
-        (before.values, before.capacity, before.expect),
-        (after.values, after.capacity, after.expect)
+        (
+            before.first().values.clone(),
+            before.first().capacity,
+            before.first().expect.clone()
+        ),
+        (
+            after.first().values.clone(),
+            after.first().capacity,
+            after.first().expect.clone()
+        )
     );
 }
 

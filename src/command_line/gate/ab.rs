@@ -1,5 +1,6 @@
 //! The interleaved A/B test of a gate: its options, the plans of both targets, and its progress.
 
+use cachebench_model::plan::Experiment;
 use std::path::Path;
 use std::time::Duration;
 
@@ -64,8 +65,8 @@ pub(super) struct AbArguments {
 
 /// The plans of the baseline and the candidate. They differ only in the server.
 pub(super) struct Pair {
-    pub(super) baseline: Plan,
-    pub(super) candidate: Plan,
+    pub(super) baseline: Experiment,
+    pub(super) candidate: Experiment,
     tests: Vec<Test>,
     are_phases_chosen: bool,
     /// The phases and variants that are in no test.
@@ -75,20 +76,22 @@ pub(super) struct Pair {
 }
 
 impl Pair {
-    pub(super) fn masked_plans(&self) -> [Plan; 2] {
+    pub(super) fn masked_plans(&self) -> [Experiment; 2] {
         let mut baseline = self.baseline.clone();
         let mut candidate = self.candidate.clone();
-        baseline
-            .spawn_command
-            .note_differences(&mut candidate.spawn_command);
-        [baseline, candidate].map(Plan::masked)
+        for (before, now) in baseline.plans_mut().zip(candidate.plans_mut()) {
+            before
+                .spawn_command
+                .note_differences(&mut now.spawn_command);
+        }
+        [baseline, candidate].map(Experiment::masked)
     }
 
     /// Reads the values of `--tolerance`.
     pub(super) fn tolerate(&mut self, texts: &[String]) -> anyhow::Result<()> {
         let names = AbMetric::ALL.map(|one| [one.short_name(), one.name()].map(|name| (name, one)));
         let known = names.iter().flatten();
-        let figures = figures::of(&self.candidate);
+        let figures = figures::of(self.candidate.first());
         let known: Vec<_> = known
             .map(|(name, one)| (name.as_str(), one.definition().unit))
             .chain(figures::names(&figures))
@@ -135,7 +138,7 @@ impl AbArguments {
             changes.load_side(file, targets.0, ("--baseline-set", &self.baseline_set))?;
         let mut candidate =
             changes.load_side(file, targets.1, ("--candidate-set", &self.candidate_set))?;
-        if baseline.variant_labels() != candidate.variant_labels() {
+        if baseline.labels() != candidate.labels() {
             let message = "--baseline-set and --candidate-set cannot change a setting that the workload compares, because both sides need the \
                            same variants; remove its entry with --set compare.NAME=";
             return Err(BadInput(message.to_owned()).into());
@@ -152,7 +155,7 @@ impl AbArguments {
             return Err(BadInput(message).into());
         }
         self.align(&mut baseline, &candidate)?;
-        if comparable::is_same_endpoint(&baseline, &candidate) {
+        if comparable::is_same_endpoint(baseline.first(), candidate.first()) {
             let message = "--baseline and --candidate name the same database of the same server, so the test of one would delete \
                            the keys of the other; start a second server and give its URL, as in --candidate \
                            redis://127.0.0.1:7001";
@@ -161,13 +164,13 @@ impl AbArguments {
         let (mut variants, mut left_out) = self.variants_of(&baseline)?;
         // With `expect`, all variants must run in spite of --variant, or their expectations would go unchecked.
         if let ([only], false) = (variants.as_slice(), self.variant.is_empty())
-            && candidate.expect.is_empty()
+            && candidate.first().expect.is_empty()
         {
             baseline = baseline.only_variant(*only);
             candidate = candidate.only_variant(*only);
             variants = vec![0];
         }
-        let phases = self.phases_of(&baseline, &mut left_out)?;
+        let phases = self.phases_of(baseline.first(), &mut left_out)?;
         Ok(Pair {
             baseline,
             candidate,
@@ -226,35 +229,33 @@ impl AbArguments {
     }
 
     /// Both sides get the candidate's `repeat`, and only the candidate's `expect` is checked.
-    fn align(&self, baseline: &mut Plan, candidate: &Plan) -> Result<(), BadInput> {
+    fn align(&self, baseline: &mut Experiment, candidate: &Experiment) -> Result<(), BadInput> {
         let is_given = self
             .baseline_set
             .iter()
             .any(|one| one.trim_start().starts_with("expect"));
-        if is_given
-            && baseline
-                .expect
-                .iter()
-                .any(|one| !candidate.expect.contains(one))
-        {
+        let has_more = |(before, now): (&Plan, &Plan)| {
+            before.own_expectations().any(|own| !now.must_meet(own))
+        };
+        if is_given && baseline.plans().zip(candidate.plans()).any(has_more) {
             let message = "`expect` is checked only on the candidate, so the gate would pass without checking the one in --baseline-set; \
              change it with --set";
             return Err(BadInput(message.to_owned()));
         }
-        if baseline.repeat != candidate.repeat {
+        if baseline.first().repeat != candidate.first().repeat {
             let why = "both sides of an A/B test use the candidate's value; change it with --set";
             terminal::ignored("the baseline's `repeat`", why);
         }
-        baseline.change_all(|own| {
-            own.repeat = candidate.repeat;
-            own.expect.retain(|one| candidate.expect.contains(one));
-        });
+        for (before, now) in baseline.plans_mut().zip(candidate.plans()) {
+            before.repeat = now.repeat;
+            before.expect.retain(|own| now.expect.contains(own));
+        }
         Ok(())
     }
 
     /// Returns the indices of the timed variants, and the others.
-    fn variants_of(&self, plan: &Plan) -> Result<(Vec<usize>, Vec<Untimed>), BadInput> {
-        let labels = plan.variant_labels();
+    fn variants_of(&self, experiment: &Experiment) -> Result<(Vec<usize>, Vec<Untimed>), BadInput> {
+        let labels = experiment.labels();
         let mut timed = indices_of("variant", &self.variant, &labels)?;
         if timed.is_empty() {
             timed = (0..labels.len()).collect();

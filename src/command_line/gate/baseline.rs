@@ -3,7 +3,7 @@
 
 use super::{old_baseline, unmeasured};
 use crate::command_line::terminal::long_step::LongStep;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 use cachebench_model::recording::provenance::BEHAVIOUR;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::gate::Basis;
@@ -21,7 +21,7 @@ const SEEDS: u32 = 5;
 #[derive(Default)]
 pub(super) struct Rerun {
     /// The plan with which the gate has made the candidate's recording; `None` for stored results.
-    pub(super) plan: Option<Box<Plan>>,
+    pub(super) experiment: Option<Experiment>,
     pub(super) traces: Traces,
     pub(super) interrupt: StopFlag,
     pub(super) is_quiet: bool,
@@ -71,18 +71,18 @@ pub(super) fn compare(
         );
         update(&mut compared, candidate);
     }
-    let lacks_variation = baseline.plan.repeat < 2
+    let lacks_variation = baseline.first_plan().repeat < 2
         && candidate.seed_variation.is_empty()
         && !exact::is_simulated(candidate)
         && exact::nondeterminism_reason_of_pair(baseline, candidate).is_none();
     if lacks_variation && compared.has_failed() {
         let seeds = compared.attempt("measuring the variation between seeds", rerun, || {
-            let mut plan = match &rerun.plan {
-                Some(plan) => Plan::clone(plan),
+            let mut experiment = match &rerun.experiment {
+                Some(experiment) => experiment.clone(),
                 None => unmeasured::repeatable_plan(candidate, &rerun.traces)?,
             };
-            plan.change_all(|own| own.repeat = SEEDS);
-            rerun.run(&plan)
+            experiment.plans_mut().for_each(|plan| plan.repeat = SEEDS);
+            rerun.run(&experiment)
         });
         candidate.seed_variation = seeds.iter().flat_map(runs::seed_variation).collect();
         update(&mut compared, candidate);
@@ -112,9 +112,9 @@ impl Compared {
 
 impl Rerun {
     /// Returns the results of a complete run, or why there are none.
-    pub(super) fn run(&self, plan: &Plan) -> Result<Recording, String> {
+    pub(super) fn run(&self, experiment: &Experiment) -> Result<Recording, String> {
         let recording = runner::run(
-            plan,
+            experiment,
             &self.traces,
             Vec::new(),
             &mut NoObserver,
@@ -130,16 +130,16 @@ impl Rerun {
 }
 
 /// Lets `plan` poll its keys on a real server if `baseline` has, because the polls take memory from the keys.
-pub(super) fn poll_as_in(baseline: &Recording, plan: &mut Plan) {
+pub(super) fn poll_as_in(baseline: &Recording, experiment: &mut Experiment) {
     let has_ages = baseline.repetitions().any(|repetition| {
         repetition
             .fates
             .as_ref()
             .is_some_and(|fates| fates.all.eviction_age.is_some())
     });
-    if has_ages && !exact::is_simulated(baseline) && !baseline.plan.target.is_embedded() {
-        plan.change_all(|own| {
-            own.following.wants_fates |= own.survival.probe && !own.target.is_embedded()
-        });
+    if has_ages && !exact::is_simulated(baseline) && !baseline.first_plan().target.is_embedded() {
+        for own in experiment.plans_mut() {
+            own.following.wants_fates |= own.survival.probe && !own.target.is_embedded();
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Refuses a stored baseline that the candidate cannot be compared with, before anything is run.
 
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::Recording;
 use cachebench_report::comparison::repeated_line;
@@ -14,8 +15,11 @@ const SAME_WORKLOAD: &str = "use the same workload file, --clients, --seed and -
                              with `cachebench run`";
 
 /// Returns an error if the baseline was recorded with another workload, because its metrics are not comparable.
-pub(super) fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()> {
-    let mut plan = plan.clone();
+pub(super) fn require_same_workload(
+    baseline: &Recording,
+    experiment: &Experiment,
+) -> anyhow::Result<()> {
+    let mut experiment = experiment.clone();
     // The baseline knows a file of values by its hash, which a plan gets only when it is run.
     let is_unread = |own: &Plan| {
         own.value_options
@@ -23,16 +27,17 @@ pub(super) fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow
             .iter()
             .any(|file| file.xxh128.is_none())
     };
-    plan.try_change_all(|own| {
-        if is_unread(own) {
-            own_data::describe_value_files(own)
-        } else {
-            Ok(())
-        }
-    })
-    .map_err(BadInput)?;
-    let plan = &plan.masked();
-    let differing: Vec<String> = comparable::plan_obstacles(&baseline.plan, plan)
+    experiment
+        .change_loads(|own| {
+            if is_unread(own) {
+                own_data::describe_value_files(own)
+            } else {
+                Ok(())
+            }
+        })
+        .map_err(BadInput)?;
+    let experiment = &experiment.masked();
+    let differing: Vec<String> = comparable::plan_obstacles(&baseline.experiment, experiment)
         .into_iter()
         .map(|one| {
             let what = if one.aspect == Aspect::Seed {
@@ -48,7 +53,7 @@ pub(super) fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow
             )
         })
         .collect();
-    let missing = comparable::missing_variants(&baseline.plan, plan);
+    let missing = comparable::missing_variants(&baseline.experiment, experiment);
     if !missing.is_empty() {
         let message = format!(
             "the baseline has variants that this workload does not have: {}; {SAME_WORKLOAD}",
@@ -79,7 +84,7 @@ pub(super) fn require_timed_runs(
     else {
         return Ok(());
     };
-    let plans = [&baseline.plan, plan];
+    let plans = [baseline.first_plan(), plan];
     let need = if plans.iter().any(|plan| plan.target.has_virtual_clock()) {
         "between runs on the real clock".to_owned()
     } else if plans.iter().any(|plan| plan.repeat < 2) {

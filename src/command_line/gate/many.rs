@@ -52,7 +52,7 @@ pub(super) fn files(
             .files
             .iter()
             .filter_map(|file| arguments.changes.load(&file.path).ok());
-        if plans.map(|plan| plan.expect.len()).max() == Some(0) {
+        if plans.map(|plan| plan.first().expect.len()).max() == Some(0) {
             return Err(BadInput(format!(
                 "there is nothing to check: {}",
                 super::ADD_A_CHECK

@@ -16,6 +16,7 @@ mod output;
 mod traces;
 mod unmeasured;
 
+use cachebench_model::plan::Experiment;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -127,19 +128,19 @@ enum Subject {
     /// The gate checks an existing recording. The notes say what that lacks for the objectives.
     Stored(Box<Recording>, Provenance, Vec<String>),
     /// The gate runs the workload of such a recording again, for the reason in the text.
-    Repeated(Box<Plan>, String),
+    Repeated(Experiment, String),
     /// The gate runs a workload and checks its recording.
-    Run(Box<Plan>),
+    Run(Experiment),
     /// The gate compares two targets in an interleaved A/B test.
     Pair(Box<ab::Pair>),
 }
 
 impl Subject {
-    /// The plan that is judged.
-    fn plan(&self) -> &Plan {
+    /// The variants that are judged.
+    fn experiment(&self) -> &Experiment {
         match self {
-            Self::Stored(recording, ..) => &recording.plan,
-            Self::Run(plan) | Self::Repeated(plan, _) => plan,
+            Self::Stored(recording, ..) => &recording.experiment,
+            Self::Run(experiment) | Self::Repeated(experiment, _) => experiment,
             Self::Pair(pair) => &pair.candidate,
         }
     }
@@ -247,18 +248,19 @@ fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow:
     if let (Subject::Run(plan), Some(baseline)) = (&mut subject, &baseline) {
         baseline::poll_as_in(baseline, plan);
     }
-    let plan = subject.plan();
+    let experiment = subject.experiment();
+    let plan = experiment.first();
     let tolerances = match &subject {
         Subject::Pair(pair) => pair.rules.allowances().to_vec(),
         _ => tolerances(arguments, plan)?,
     };
     if let Some(baseline) = &baseline {
-        comparable::require_same_workload(baseline, plan)?;
+        comparable::require_same_workload(baseline, experiment)?;
         comparable::require_timed_runs(baseline, plan, &tolerances)?;
     }
     require_a_check(&subject, baseline.as_ref(), &tolerances)?;
     if !matches!(subject, Subject::Stored(..)) {
-        raise_open_files_limit(plan)?;
+        raise_open_files_limit(experiment)?;
     }
     let plans = match &subject {
         Subject::Pair(pair) => Some(pair.masked_plans()),
@@ -363,10 +365,10 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     }
     let (Some(baseline), Some(candidate)) = (arguments.baseline.first(), &arguments.candidate)
     else {
-        let mut plan = arguments.changes.load(file)?;
-        password::fill(&mut plan)?;
-        arguments.goals.add_to(&mut plan)?;
-        return Ok(Subject::Run(Box::new(plan)));
+        let mut experiment = arguments.changes.load(file)?;
+        password::fill(&mut experiment)?;
+        arguments.goals.add_to(&mut experiment)?;
+        return Ok(Subject::Run(experiment));
     };
     let mut pair = arguments
         .turns
@@ -385,18 +387,20 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
 
 fn stored_subject(file: &Path, traces: &Traces, texts: &[String]) -> anyhow::Result<Subject> {
     let (mut recording, provenance) = stored(file)?;
-    let objectives = objective_args::parse(texts, &recording.plan)?;
+    let objectives = objective_args::parse(texts, recording.first_plan())?;
     let mut notes = Vec::new();
     if unmeasured::lacks_speed(&recording, &objectives) {
         let lack =
             "The stored run has measured the speed of whole batches, not that of single commands";
         match unmeasured::repeatable_plan(&recording, traces) {
-            Ok(mut plan) => {
-                objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
+            Ok(mut experiment) => {
+                for own in experiment.plans_mut() {
+objectives::add_objectives(own, &objectives).map_err(BadInput)?;
+}
                 let note = format!(
                     "{lack}, so the gate has run its workload again on the embedded server."
                 );
-                return Ok(Subject::Repeated(Box::new(plan), note));
+                return Ok(Subject::Repeated(experiment, note));
             }
             Err(why) => {
                 notes.push(format!(
@@ -448,7 +452,7 @@ fn require_a_check(
     baseline: Option<&Recording>,
     tolerances: &[Allowance],
 ) -> anyhow::Result<()> {
-    if matches!(subject, Subject::Pair(_)) || !subject.plan().expect.is_empty() {
+    if matches!(subject, Subject::Pair(_)) || !subject.experiment().first().expect.is_empty() {
         return Ok(());
     }
     let why = match baseline {
@@ -489,16 +493,16 @@ fn run_checks(
         (_, None) => signals::on_signals(),
     };
     let traces = arguments.changes.traces();
-    let mut run = |plan: &Plan, interrupt: &StopFlag| {
+    let mut run = |experiment: &Experiment, interrupt: &StopFlag| {
         runs::drive(
-            plan,
+            experiment,
             traces,
-            &mut Progress::new(plan, *arguments.quiet),
+            &mut Progress::new(experiment, *arguments.quiet),
             interrupt,
         )
     };
-    let rerun = |plan| baseline::Rerun {
-        plan,
+    let rerun = |experiment| baseline::Rerun {
+        experiment,
         traces: traces.clone(),
         interrupt: interrupt.clone(),
         is_quiet: *arguments.quiet,
@@ -511,8 +515,8 @@ fn run_checks(
             notes,
             ..GateResult::default()
         }),
-        Subject::Repeated(plan, note) => Ok(GateResult {
-            recording: Some(run(&plan, &interrupt)?),
+        Subject::Repeated(experiment, note) => Ok(GateResult {
+            recording: Some(run(&experiment, &interrupt)?),
             folder: arguments.out.clone(),
             rerun: rerun(None),
             notes: vec![note],
@@ -520,10 +524,13 @@ fn run_checks(
                 .any(|folder| inputs::is_same(&folder.join(RECORDING_FILE), &arguments.subject)),
             ..GateResult::default()
         }),
-        Subject::Run(plan) => Ok(GateResult {
-            recording: Some(run(&plan, &interrupt)?),
-            folder: Some(runs::folder(arguments.out.as_deref(), &plan.name)),
-            rerun: rerun(Some(plan)),
+        Subject::Run(experiment) => Ok(GateResult {
+            recording: Some(run(&experiment, &interrupt)?),
+            folder: Some(runs::folder(
+                arguments.out.as_deref(),
+                &experiment.first().name,
+            )),
+            rerun: rerun(Some(experiment)),
             ..GateResult::default()
         }),
         Subject::Pair(pair) => {
@@ -543,7 +550,10 @@ fn run_checks(
                 ..GateResult::default()
             };
             result.add(contested)?;
-            result.folder = Some(runs::folder(arguments.out.as_deref(), &pair.candidate.name));
+            result.folder = Some(runs::folder(
+                arguments.out.as_deref(),
+                &pair.candidate.first().name,
+            ));
             Ok(result)
         }
     }

@@ -2,12 +2,13 @@
 
 use super::baseline::Rerun;
 use super::unmeasured;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Directive, Plan};
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_planning::steady::{Caches, computed};
 use cachebench_simulator::scaled_plan;
-use cachebench_simulator::{self as simulator, CacheSize, own_plans, variants};
+use cachebench_simulator::{self as simulator, CacheSize, loads, variants};
 use cachebench_traces::Traces;
 use cachebench_verdicts::gate::exact::is_simulated;
 use cachebench_verdicts::gate::{behaviour, same_templates, settings};
@@ -17,9 +18,8 @@ use cachebench_workload::nominal_rate;
 pub(super) fn is_of_own_server(baseline: &Recording) -> bool {
     is_simulated(baseline)
         || baseline
-            .plan
-            .own_plans()
-            .iter()
+            .experiment
+            .plans()
             .all(|own| own.target.is_embedded())
 }
 
@@ -30,29 +30,30 @@ pub(super) fn measure_again(
     rerun: &Rerun,
 ) -> Result<Recording, String> {
     let is_changed = settings::are_changed(baseline, candidate);
-    let plan = renewed(
-        &baseline.plan,
-        rerun.plan.as_deref().unwrap_or(&candidate.plan),
+    let experiment = renewed(
+        &baseline.experiment,
+        rerun.experiment.as_ref().unwrap_or(&candidate.experiment),
         is_changed,
     );
-    if let Some(input) = plan.own_plans().iter().find_map(behaviour::outside_input) {
+    if let Some(input) = experiment.plans().find_map(behaviour::outside_input) {
         return Err(format!("it uses {input}, which may have changed"));
     }
-    let untrusted = |own: &Plan| match &rerun.plan {
+    let untrusted = |own: &Plan| match &rerun.experiment {
         _ if is_simulated(baseline) => unmeasured::untrusted_command(own),
         // The gate has just sent the same commands for the user's own workload.
         Some(trusted) => unmeasured::untrusted_directive(own, &directives(trusted)),
         None => unmeasured::untrusted_part(own),
     };
-    unmeasured::check_repeatable(baseline, &plan, &rerun.traces, untrusted)?;
+    unmeasured::check_repeatable(baseline, &experiment, &rerun.traces, untrusted)?;
     let mut again = if is_simulated(baseline) {
-        simulate(baseline, candidate, plan, &rerun.traces)?
+        simulate(baseline, candidate, experiment, &rerun.traces)?
     } else {
-        rerun.run(&plan)?
+        rerun.run(&experiment)?
     };
     again
-        .plan
-        .change_all(|own| own.later_labels.clone_from(&baseline.plan.later_labels));
+        .experiment
+        .later_labels
+        .clone_from(&baseline.experiment.later_labels);
     if settings::are_changed(baseline, &again) {
         return Err("its settings could not be restored from the recording".to_owned());
     }
@@ -60,19 +61,23 @@ pub(super) fn measure_again(
     Ok(again)
 }
 
-fn directives(plan: &Plan) -> Vec<&Directive> {
-    plan.own_plans()
-        .iter()
-        .flat_map(Plan::all_directives)
+fn directives(experiment: &Experiment) -> Vec<&Directive> {
+    experiment
+        .plans()
+        .flat_map(|plan| &plan.directives)
         .collect()
 }
 
 /// The plan of a baseline with what this release derives from a workload, and with the paths that its unchanged files have in `current`.
-fn renewed(baseline: &Plan, current: &Plan, is_changed: bool) -> Plan {
-    let mut plan = baseline.clone();
-    let mut same_place = current.own_plans().iter();
-    plan.change_all(|own| {
-        let current = same_place.next().unwrap_or(current);
+fn renewed(baseline: &Experiment, current: &Experiment, is_changed: bool) -> Experiment {
+    let mut experiment = baseline.clone();
+    for variant in &mut experiment.variants {
+        let label = baseline
+            .later_labels
+            .get(&variant.label)
+            .unwrap_or(&variant.label);
+        let current = current.plan(current.index_of(label).unwrap_or(0));
+        let own = &mut variant.plan;
         same_templates::renew(own, current);
         own.capacity_tolerance = own.capacity_tolerance.max(current.capacity_tolerance);
         // The gate has refused a baseline with other values.
@@ -103,14 +108,14 @@ fn renewed(baseline: &Plan, current: &Plan, is_changed: bool) -> Plan {
         if own.target.has_virtual_clock() && !own.has_given_rate() && !current.has_given_rate() {
             own.nominal_rate = Some(nominal_rate::assumed(own));
         }
-    });
-    plan
+    }
+    experiment
 }
 
 fn simulate(
     baseline: &Recording,
     candidate: &Recording,
-    plan: Plan,
+    experiment: Experiment,
     traces: &Traces,
 ) -> Result<Recording, String> {
     let mut states = baseline
@@ -122,7 +127,7 @@ fn simulate(
         .variants
         .first()
         .and_then(|variant| variant.repetitions.first()?.key_share);
-    own_plans::for_each(plan, |mut own| {
+    loads::for_each(&experiment, |mut own| {
         let settings = variants::of_recording(&mut own, baseline, candidate)
             .map_err(|error| error.to_string())?;
         let recording = if !is_steady {
@@ -130,7 +135,7 @@ fn simulate(
                 &own,
                 traces,
                 &settings,
-                share.unwrap_or_else(|| scaled_plan::usual_share(&own, &settings, 1)),
+                share.unwrap_or_else(|| scaled_plan::usual_share(own.first(), &settings, 1)),
                 Vec::new(),
             )
         } else if let Some(CacheSize::Bytes { server, .. }) =

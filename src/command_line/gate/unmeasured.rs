@@ -1,5 +1,6 @@
 //! Objectives for stored results can ask for what their run has skipped to save time, because nothing asked for it then.
 
+use cachebench_model::plan::Experiment;
 use embedded_server::config::directives;
 
 use cachebench_model::command_table::{Command, Flag};
@@ -35,9 +36,9 @@ fn find_optimums(
     if !has_bound || !metrics.any(is_optimum) {
         return Ok(());
     }
-    check_unchanged(&recording.plan, traces)?;
-    for variant in &mut recording.variants {
-        let mut plan = recording.plan.of_label(&variant.label).clone();
+    check_unchanged(&recording.experiment, traces)?;
+    for (index, variant) in recording.variants.iter_mut().enumerate() {
+        let mut plan = recording.experiment.plan(index).clone();
         plan.expect.extend_from_slice(objectives);
         for (number, repetition) in (0..).zip(&mut variant.repetitions) {
             complete_optimums(&plan, traces, number, repetition)?;
@@ -53,32 +54,40 @@ pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> 
 }
 
 /// The plan of `recording`, or why it is not run again.
-pub(super) fn repeatable_plan(recording: &Recording, traces: &Traces) -> Result<Plan, String> {
-    check_repeatable(recording, &recording.plan, traces, untrusted_part)?;
-    Ok(recording.plan.clone())
+pub(super) fn repeatable_plan(
+    recording: &Recording,
+    traces: &Traces,
+) -> Result<Experiment, String> {
+    check_repeatable(recording, &recording.experiment, traces, untrusted_part)?;
+    Ok(recording.experiment.clone())
 }
 
-/// Returns why `plan`, which comes from `recording`, is not run again. `untrusted` names what one of its own plans must not use.
+/// Returns why `plan`, which comes from `recording`, is not run again. `untrusted` names what a variant must not use.
 pub(super) fn check_repeatable(
     recording: &Recording,
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     untrusted: impl Fn(&Plan) -> Option<String>,
 ) -> Result<(), String> {
     if recording.outcome != Outcome::Complete || !recording.parts.is_empty() {
         return Err("it was incomplete or had several parts".to_owned());
     }
-    if let Some(part) = plan.own_plans().iter().find_map(untrusted) {
+    if let Some(part) = experiment.plans().find_map(untrusted) {
         return Err(format!("a stored workload is not trusted with {part}"));
     }
-    check_unchanged(plan, traces)
+    check_unchanged(experiment, traces)
 }
 
-fn check_unchanged(plan: &Plan, traces: &Traces) -> Result<(), String> {
-    if check_traces::look(plan, traces).is_ok_and(|look| look.add_to(plan.clone()) == *plan) {
-        return Ok(());
+fn check_unchanged(experiment: &Experiment, traces: &Traces) -> Result<(), String> {
+    if let Ok(look) = check_traces::look(experiment, traces) {
+        let mut now = experiment.clone();
+        look.add_to(&mut now);
+        if now == *experiment {
+            return Ok(());
+        }
     }
-    let traces = plan
+    let traces = experiment
+        .first()
         .loads()
         .filter_map(|load| Some(load.recorded.as_ref()?.name()));
     Err(format!(
@@ -105,7 +114,8 @@ pub(super) fn untrusted_part(plan: &Plan) -> Option<String> {
 pub(super) fn untrusted_directive(plan: &Plan, trusted: &[&Directive]) -> Option<String> {
     let can_reach_outside =
         |name: &str| directives::find(name).is_none_or(|(_, known)| known.can_reach_outside());
-    plan.all_directives()
+    plan.directives
+        .iter()
         .find(|directive| can_reach_outside(&directive.name) && !trusted.contains(directive))
         .map(|directive| format!("`{}`", directive.name))
 }
@@ -155,7 +165,7 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                untrusted_part(&parse(&format!("keys: 10\n{yaml}")).unwrap()).as_deref(),
+                untrusted_part(parse(&format!("keys: 10\n{yaml}")).unwrap().first()).as_deref(),
                 expected,
                 "{yaml}"
             );

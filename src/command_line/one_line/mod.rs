@@ -8,6 +8,7 @@ mod template;
 mod totals;
 mod unsupported;
 
+use cachebench_model::plan::Experiment;
 use std::time::SystemTime;
 
 use server::Server;
@@ -21,7 +22,7 @@ use super::run::runs::{self, Observers};
 use super::run::{open_files_limit, provenance, resources, steadiness};
 use super::{source, terminal};
 use anstream::adapter::strip_str;
-use cachebench_model::plan::{Plan, Target};
+use cachebench_model::plan::Target;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::text::wrap;
 use cachebench_report::{headline, stalls_text};
@@ -265,7 +266,11 @@ impl OwnArgs {
     }
 
     /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
-    fn prepare(&self, translation: &Translation, is_quiet: bool) -> anyhow::Result<Option<Plan>> {
+    fn prepare(
+        &self,
+        translation: &Translation,
+        is_quiet: bool,
+    ) -> anyhow::Result<Option<Experiment>> {
         if self.servers.target.len() > 1 {
             warn(
                 "only the last --target counts; to compare two servers, write `cachebench bench A B`",
@@ -275,13 +280,13 @@ impl OwnArgs {
             self.print(translation)?;
             return Ok(None);
         }
-        let mut plan = self.resolve(translation, None)?.plan;
-        if plan.own_plans().iter().all(|own| own.target.is_external()) {
+        let mut experiment = self.resolve(translation, None)?.experiment;
+        if experiment.plans().all(|own| own.target.is_external()) {
             cachebench_support::system::decline_huge_pages();
         }
-        plan.change_all(|own| {
+        experiment.change_loads(|own| {
             let Target::Endpoint(endpoint) = &mut own.target else {
-                return;
+                return anyhow::Ok(());
             };
             if translation.server.password.is_some() {
                 endpoint.password_env.clear();
@@ -294,36 +299,41 @@ impl OwnArgs {
                     None => targets::login::set_password(endpoint, password.clone(), &own.timeouts),
                 }
             }
-        });
-        password::fill(&mut plan)?;
-        open_files_limit::raise_open_files_limit(&plan)?;
+            Ok(())
+        })?;
+        password::fill(&mut experiment)?;
+        open_files_limit::raise_open_files_limit(&experiment)?;
         if !is_quiet {
-            option_values::note_shards(&plan, "write `cachebench bench A B`");
+            option_values::note_shards(&experiment, "write `cachebench bench A B`");
             if self.output.is_verbose() {
-                terminal::note(&wrap(&workload::outline(&plan), "  ", terminal::columns()));
+                terminal::note(&wrap(
+                    &workload::outline(&experiment),
+                    "  ",
+                    terminal::columns(),
+                ));
             }
-            resources::warn(&plan, self.out.as_deref());
+            resources::warn(&experiment, self.out.as_deref());
         }
-        Ok(Some(plan))
+        Ok(Some(experiment))
     }
 
     /// Runs `plan` and prints its result. The recording is none if the run was interrupted before its first phase.
     fn measure(
         &self,
-        plan: &Plan,
+        experiment: &Experiment,
         interrupt: &StopFlag,
         is_quiet: bool,
         table: Table<'_>,
     ) -> anyhow::Result<(Exit, Option<Recording>)> {
         let provenance = provenance::here();
         let mut observers = Observers::new(
-            plan,
+            experiment,
             self.metrics.as_ref(),
             is_quiet,
             self.output.is_verbose(),
         )?;
         let traces = &Traces::default();
-        let outcome = runs::drive(plan, traces, &mut observers, interrupt);
+        let outcome = runs::drive(experiment, traces, &mut observers, interrupt);
         drop(observers);
         let mut recording = match outcome {
             Ok(recording) => recording,
@@ -334,7 +344,7 @@ impl OwnArgs {
         self.names.apply_to_clients(&mut recording);
         let has_report = !is_quiet || self.out.is_some();
         if has_report {
-            steadiness::judge_run(&mut recording, plan);
+            steadiness::judge_run(&mut recording, experiment);
         }
         let print = |text: &str| {
             warn_about(&recording);
@@ -351,7 +361,7 @@ impl OwnArgs {
             if !is_quiet {
                 terminal::note("");
             }
-            let folder = runs::folder(self.out.as_deref(), &plan.name);
+            let folder = runs::folder(self.out.as_deref(), &experiment.first().name);
             let pngs = self.output.png.wanted();
             let saved = runs::save_all(
                 &recording,
@@ -395,7 +405,7 @@ impl OwnArgs {
 
     /// Explains the key prefix and the cleanup, which redis-benchmark and memtier_benchmark do not have.
     fn explain_keys(&self, recording: &Recording, is_quiet: bool) {
-        let plan = &recording.plan;
+        let plan = recording.first_plan();
         let prefix = prefix_of(plan);
         let counts = recording.variants.iter().map(|variant| variant.reads());
         let hits: u64 = counts.clone().map(|reads| reads.hits).sum();

@@ -1,5 +1,6 @@
 //! The option `--objective` of the subcommands that run a workload.
 
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Expectation, Plan};
 use cachebench_support::input::BadInput;
 use cachebench_workload::objectives;
@@ -21,11 +22,14 @@ pub(crate) fn parse(texts: &[String], plan: &Plan) -> anyhow::Result<Vec<Expecta
 }
 
 impl ObjectiveArgs {
-    pub(crate) fn add_to(&self, plan: &mut Plan) -> anyhow::Result<()> {
+    pub(crate) fn add_to(&self, experiment: &mut Experiment) -> anyhow::Result<()> {
         if self.objective.is_empty() {
             return Ok(());
         }
-        let expectations = parse(&self.objective, plan)?;
-        Ok(objectives::add_objectives(plan, &expectations).map_err(BadInput)?)
+        for plan in experiment.plans_mut() {
+            let expectations = parse(&self.objective, plan)?;
+            objectives::add_objectives(plan, &expectations).map_err(BadInput)?;
+        }
+        Ok(())
     }
 }

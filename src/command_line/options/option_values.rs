@@ -1,12 +1,13 @@
 //! The forms of values that options have in common: lists to compare, and quantities with or without a unit.
 
+use cachebench_model::plan::Experiment;
 use std::fmt::Display;
 use std::sync::Once;
 use std::time::Duration;
 
 use crate::command_line::terminal;
 use cachebench_model::limits;
-use cachebench_model::plan::{Capacity, Plan, Servers};
+use cachebench_model::plan::{Capacity, Servers};
 use cachebench_workload as workload;
 
 /// One value, or several to compare.
@@ -186,8 +187,10 @@ pub(crate) fn warn_of_millions(capacities: &[String]) {
 }
 
 /// Says that a list of addresses shards the keys, because the lists of other options compare.
-pub(crate) fn note_shards(plan: &Plan, how_to_compare: &str) {
-    if plan.target.is_external() && matches!(plan.deployment().servers, Servers::Sharded(_)) {
+pub(crate) fn note_shards(experiment: &Experiment, how_to_compare: &str) {
+    if experiment.first().target.is_external()
+        && matches!(experiment.first().deployment().servers, Servers::Sharded(_))
+    {
         terminal::note(&format!(
             "The keys are sharded over the listed servers. To compare them, {how_to_compare}."
         ));

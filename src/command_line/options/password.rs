@@ -1,6 +1,8 @@
 //! Reads the passwords of external servers from the environment or from a command, and has all passwords masked in messages. A workload
 //! contains only the name of the variable.
 
+use cachebench_model::plan::Dimension;
+use cachebench_model::plan::Experiment;
 use std::ffi::OsString;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -148,24 +150,12 @@ fn misplaced(words: &[String]) -> impl Iterator<Item = (usize, usize)> {
 /// # Errors
 ///
 /// [`BadInput`] when the variable is not set.
-pub(crate) fn fill(plan: &mut Plan) -> anyhow::Result<()> {
-    plan.try_change_all(fill_one)?;
-    // One option gives the password for all compared servers.
-    if plan.matrix().has_targets() {
-        plan.change_all(|own| {
-            if let Target::Endpoint(endpoint) = &mut own.target {
-                targets::login::drop_needless_password(endpoint, &own.timeouts);
-            }
-        });
-    }
-    Ok(())
-}
-
-fn fill_one(plan: &mut Plan) -> anyhow::Result<()> {
-    plan.remember_passwords();
-    let variants = plan.variants.iter_mut();
-    let applications = variants.filter_map(|variant| variant.application.as_mut());
-    for application in applications.chain(&mut plan.application) {
+pub(crate) fn fill(experiment: &mut Experiment) -> anyhow::Result<()> {
+    experiment.plans().for_each(Plan::remember_passwords);
+    for application in experiment
+        .plans_mut()
+        .flat_map(|plan| &mut plan.application)
+    {
         if let Database::Postgres {
             password,
             password_env,
@@ -182,10 +172,17 @@ fn fill_one(plan: &mut Plan) -> anyhow::Result<()> {
             origin::use_environment(variables);
         }
     }
-    match &mut plan.target {
-        Target::Endpoint(endpoint) => fill_endpoint(endpoint, &plan.timeouts),
-        _ => Ok(()),
-    }
+    let has_targets = experiment.compares(Dimension::TARGET);
+    experiment.change_loads(|plan| {
+        if let Target::Endpoint(endpoint) = &mut plan.target {
+            fill_endpoint(endpoint, &plan.timeouts)?;
+            // One option gives the password for all compared servers.
+            if has_targets {
+                targets::login::drop_needless_password(endpoint, &plan.timeouts);
+            }
+        }
+        Ok(())
+    })
 }
 
 /// Sets the endpoint's password from the environment variable `password_env`. If it has neither, the server may be asked

@@ -2,6 +2,7 @@
 //!
 //! An option gets every pair of [`VALUES`] that `run` accepts for it, so a new row needs no entry here.
 
+use cachebench_model::plan::Experiment;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,7 +13,7 @@ use super::table::{ROWS, Row};
 use crate::command_line::plan::sources::SourceArgs;
 use crate::command_line::source::workload_args::WorkloadArgs;
 use crate::command_line::{Arguments, one_line::bench, simulate};
-use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan};
+use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_simulator::{CacheSetting, CacheSize, variants};
 use cachebench_workload::printed::Logins;
@@ -71,24 +72,16 @@ struct Outcome {
 }
 
 /// A variant in a form that does not depend on where its settings were written.
-fn complete(plan: &Plan, index: usize, cache: CacheSetting) -> Complete {
-    let mut plan = plan.only_variant(index);
-    let variant = plan.variants.remove(0);
-    let server = variants::server_of(&plan, &variant, Some(ServerVersion::USUAL.memory()));
+fn complete(plan: &Plan, cache: CacheSetting) -> Complete {
+    let mut plan = plan.clone();
+    let server = variants::server_of(&plan, Some(ServerVersion::USUAL.memory()));
     let cache_server = match cache.size {
         CacheSize::Bytes { server, .. } => server,
         _ => None,
     };
-    plan.target = plan.target_of(Some(&variant));
-    let all = plan.directives.iter().chain(&variant.directives);
-    let mut directives: BTreeMap<_, _> = all
-        .map(|own| (own.name.clone(), own.value.clone()))
-        .collect();
-    directives.retain(|name, _| !["maxmemory", POLICY, MEMORY_LIKE].contains(&name.as_str()));
-    plan.directives = directives
-        .into_iter()
-        .map(|(name, value)| Directive { name, value })
-        .collect();
+    plan.directives
+        .retain(|own| !["maxmemory", POLICY, MEMORY_LIKE].contains(&own.name.as_str()));
+    plan.directives.sort_by(|a, b| a.name.cmp(&b.name));
     plan.capacity = Capacity::AsConfigured;
     // A run of a trace generates keys only to find the `maxmemory` for a capacity in keys.
     if plan.has_trace() {
@@ -104,14 +97,10 @@ fn complete(plan: &Plan, index: usize, cache: CacheSetting) -> Complete {
     (plan, cache, cache_server.or(server))
 }
 
-fn as_written(plan: &Plan) -> anyhow::Result<Vec<Complete>> {
-    let mut all = Vec::new();
-    for index in 0..plan.variants.len() {
-        let caches =
-            variants::of_workload(plan.of_variant(index), Some(ServerVersion::USUAL.memory()))?;
-        all.push(complete(plan, index, caches[index]));
-    }
-    Ok(all)
+fn as_written(experiment: &Experiment) -> anyhow::Result<Vec<Complete>> {
+    let caches = variants::of_workload(experiment, Some(ServerVersion::USUAL.memory()))?;
+    let all = experiment.plans().zip(caches);
+    Ok(all.map(|(plan, cache)| complete(plan, cache)).collect())
 }
 
 fn resolve(words: &[String]) -> anyhow::Result<Outcome> {
@@ -128,7 +117,7 @@ fn resolve(words: &[String]) -> anyhow::Result<Outcome> {
             let (resolved, passes) = simulate::Arguments::from_arg_matches(matches)?.resolved()?;
             let variants = passes.iter().flat_map(|(plan, caches)| {
                 let caches = caches.iter().enumerate();
-                caches.map(|(index, cache)| complete(plan, index, *cache))
+                caches.map(|(index, cache)| complete(plan.plan(index), *cache))
             });
             simulated = Some(variants.collect());
             resolved
@@ -136,7 +125,7 @@ fn resolve(words: &[String]) -> anyhow::Result<Outcome> {
         _ => WorkloadArgs::from_arg_matches(matches)?.resolved(Path::new(&words[1]))?,
     };
     Ok(Outcome {
-        variants: simulated.map_or_else(|| as_written(&resolved.plan), Ok)?,
+        variants: simulated.map_or_else(|| as_written(&resolved.experiment), Ok)?,
         text: resolved.text(&mut Logins::default()),
     })
 }

@@ -1,6 +1,7 @@
 //! The arguments that say what is known of today's traffic, and the reading of their files.
 
 use anyhow::Context as _;
+use cachebench_model::plan::Experiment;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
@@ -9,7 +10,6 @@ use crate::command_line::source::file_kind::{self, describes_server};
 use crate::command_line::source::workload_source::{is_server, is_workload};
 use crate::command_line::source::{self, Source, outside_files, trace_args::TraceArgs};
 use crate::command_line::{exit_code::Exit, terminal};
-use cachebench_model::plan::Plan;
 use cachebench_model::plan::modes::Mode;
 use cachebench_planning::files::{Files, Sampled};
 use cachebench_planning::loaded::{Loaded, Stated};
@@ -352,7 +352,7 @@ impl SourceArgs {
     }
 
     /// Returns the plan that replays the logs or is the workload.
-    fn requests(&self, files: &Files) -> anyhow::Result<Option<Plan>> {
+    fn requests(&self, files: &Files) -> anyhow::Result<Option<Experiment>> {
         let logs = &files.logs;
         let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
         match logs.first() {
@@ -369,26 +369,27 @@ impl SourceArgs {
             return Ok(None);
         };
         assumptions.iter().for_each(|text| terminal::note(text));
-        checked(resolved.plan, &trace).map(Some)
+        checked(resolved.experiment, &trace).map(Some)
     }
 }
 
-fn checked(plan: Plan, trace: &TraceArgs) -> anyhow::Result<Plan> {
-    Mode::Plan.check(&plan).map_err(BadInput)?;
-    let mut named = plan
-        .variants
-        .iter()
-        .filter_map(|variant| workload::directive(&plan, variant, workload::POLICY));
-    if let Some(policy) = named
+fn checked(experiment: Experiment, trace: &TraceArgs) -> anyhow::Result<Experiment> {
+    experiment
+        .plans()
+        .try_for_each(|plan| Mode::Plan.check(plan))
+        .map_err(BadInput)?;
+    if let Some(policy) = experiment
+        .plans()
+        .filter_map(|plan| workload::directive(plan, workload::POLICY))
         .find(|name| !POLICIES.contains(name) && cachebench_simulator::Policy::named(name).is_ok())
     {
         return Err(BadInput(format!("no server has the eviction policy `{policy}`; use `cachebench simulate`, or choose one such as allkeys-lru")).into());
     }
-    outside_files::check_traces(&plan, trace.traces())?;
-    for warning in cachebench_workload::warnings_without_server(&plan) {
+    outside_files::check_traces(&experiment, trace.traces())?;
+    for warning in cachebench_workload::warnings_without_server(&experiment) {
         terminal::warning(&warning);
     }
-    Ok(plan)
+    Ok(experiment)
 }
 
 pub(crate) fn policy(text: &str) -> Result<String, String> {

@@ -288,7 +288,7 @@ pub(crate) fn save(
 ) -> Vec<KeyTable> {
     let mut all = Tables {
         started_at: recording.started_at.clone(),
-        tables: tables(&recording.plan, traces, None, true),
+        tables: tables(recording.first_plan(), traces, None, true),
         has_short_names: !names.show_names,
     };
     all.tables.iter_mut().for_each(|table| names.apply(table));
@@ -329,7 +329,7 @@ pub(crate) fn stored(recording: &Recording, folder: &Path, names: NameArgs) -> V
     if !stored.has_short_names {
         (stored.tables.iter_mut()).for_each(|table| names.apply(table));
     } else if names.show_names {
-        let whole = tables(&recording.plan, &Traces::default(), None, true);
+        let whole = tables(recording.first_plan(), &Traces::default(), None, true);
         if whole.len() == stored.tables.len() {
             return whole;
         }

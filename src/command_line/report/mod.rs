@@ -108,8 +108,8 @@ fn report_of_trace(arguments: &Arguments) -> anyhow::Result<Exit> {
     let reading = TraceArgs::from(&arguments.reading);
     let plan = reading.plan(file)?;
     let step = LongStep::begin("reading the trace", false);
-    let profile =
-        cachebench_simulator::profile::of(&plan, reading.traces()).map_err(BadInput::from)?;
+    let profile = cachebench_simulator::profile::of(plan.first(), reading.traces())
+        .map_err(BadInput::from)?;
     let simulated = match profile.reads {
         0 => Simulated::default(),
         _ => Caches::new(Vec::new(), Vec::new(), 1.0)?.simulate(

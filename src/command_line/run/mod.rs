@@ -8,6 +8,7 @@ pub(super) mod runs;
 pub(super) mod steadiness;
 pub(super) mod test_runs;
 
+use cachebench_model::plan::Experiment;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::{self, Exit};
@@ -19,7 +20,6 @@ use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::source::workload_source::example_note;
 use super::{signals, terminal};
-use cachebench_model::plan::Plan;
 use cachebench_report::gate::many::{Ending, TestResult, TestResults};
 use cachebench_report::text::wrap;
 use cachebench_runner as runner;
@@ -62,12 +62,12 @@ pub(super) struct Arguments {
 
 impl Arguments {
     /// The plan of `file` with its objectives and passwords, ready to run.
-    fn plan_of(&self, file: &Path) -> anyhow::Result<Plan> {
-        let mut plan = self.changes.load(file)?;
-        self.goals.add_to(&mut plan)?;
-        password::fill(&mut plan)?;
-        open_files_limit::raise_open_files_limit(&plan)?;
-        Ok(plan)
+    fn plan_of(&self, file: &Path) -> anyhow::Result<Experiment> {
+        let mut experiment = self.changes.load(file)?;
+        self.goals.add_to(&mut experiment)?;
+        password::fill(&mut experiment)?;
+        open_files_limit::raise_open_files_limit(&experiment)?;
+        Ok(experiment)
     }
 }
 
@@ -116,7 +116,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             if is_verbose && !*arguments.quiet {
                 terminal::note("");
             }
-            let folder = folder(arguments.out.as_deref(), &plan.name);
+            let folder = folder(arguments.out.as_deref(), &plan.first().name);
             let folder = parts::folder(meeting.as_ref(), folder);
             let pngs = arguments.output.png.wanted();
             let saved = save_all(
@@ -183,13 +183,13 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
     Ok(test_runs::exit(&results))
 }
 
-fn announce(arguments: &Arguments, plan: &Plan) {
+fn announce(arguments: &Arguments, experiment: &Experiment) {
     if arguments.output.is_verbose() {
-        terminal::note(&wrap(&outline(plan), "  ", terminal::columns()));
+        terminal::note(&wrap(&outline(experiment), "  ", terminal::columns()));
     }
     if arguments.changes.has_one_target() {
-        note_shards(plan, "repeat --target");
+        note_shards(experiment, "repeat --target");
     }
     example_note(&arguments.workload).inspect(|note| terminal::note(note));
-    resources::warn(plan, arguments.out.as_deref());
+    resources::warn(experiment, arguments.out.as_deref());
 }

@@ -1,5 +1,6 @@
 //! Raises the limit on open files. Every connection needs an open file, and many systems allow only 1024 by default.
 
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_support::input::BadInput;
 use cachebench_support::system;
@@ -13,8 +14,8 @@ const OTHER_FILES: u64 = 64;
 /// # Errors
 ///
 /// [`BadInput`] when the system does not allow enough files.
-pub(crate) fn raise_open_files_limit(plan: &Plan) -> anyhow::Result<()> {
-    plan.own_plans().iter().try_for_each(raise_for)
+pub(crate) fn raise_open_files_limit(experiment: &Experiment) -> anyhow::Result<()> {
+    experiment.plans().try_for_each(raise_for)
 }
 
 fn raise_for(plan: &Plan) -> anyhow::Result<()> {

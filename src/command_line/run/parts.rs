@@ -1,11 +1,11 @@
 //! The arguments of a run in several parts, and the environment variables with the same meaning.
 
+use cachebench_model::plan::Experiment;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::command_line::options::password;
 use crate::command_line::terminal;
-use cachebench_model::plan::Plan;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::recording::records::Recording;
 use cachebench_runner::parts::{
@@ -48,7 +48,7 @@ impl PartArgs {
     /// [`PartsError`](cachebench_runner::parts::PartsError) when the parts cannot meet.
     pub(crate) fn join(
         &self,
-        plan: &Plan,
+        experiment: &Experiment,
         traces: &Traces,
         is_quiet: bool,
         interrupt: &StopFlag,
@@ -58,16 +58,24 @@ impl PartArgs {
             return Ok(None);
         };
         let place = self.place(&variable).map_err(BadInput)?;
-        Mode::Parts.check(plan).map_err(BadInput)?;
-        // The parts compare the contents of their traces, because the paths may differ.
-        let (look, mut plan) = (look(plan, traces).map_err(BadInput)?, plan.clone());
-        // The parts compare files by their contents, because their paths may differ between machines.
-        plan.try_change_all(cachebench_runner::own_data::describe_value_files)
+        experiment
+            .plans()
+            .try_for_each(|plan| Mode::Parts.check(plan))
             .map_err(BadInput)?;
-        let plan = &look.add_to(plan);
+        // The parts compare the contents of their traces, because the paths may differ.
+        let (look, mut experiment) = (
+            look(experiment, traces).map_err(BadInput)?,
+            experiment.clone(),
+        );
+        // The parts compare files by their contents, because their paths may differ between machines.
+        experiment
+            .change_loads(cachebench_runner::own_data::describe_value_files)
+            .map_err(BadInput)?;
+        look.add_to(&mut experiment);
+        let experiment = &experiment;
         let mut server =
             workload::endpoint(&url).map_err(|why| BadInput(format!("--meet: {why}")))?;
-        password::fill_endpoint(&mut server, &plan.timeouts)?;
+        password::fill_endpoint(&mut server, &experiment.first().timeouts)?;
         let patience = self.patience()?;
         if !is_quiet {
             terminal::note(&format!("Waiting for {} parts at {server}", place.size));
@@ -76,9 +84,9 @@ impl PartArgs {
             server: &server,
             place: &place,
             patience,
-            workers: threads(plan),
+            workers: threads(experiment.first()),
         };
-        let meeting = cachebench_runner::parts::join(plan, &invitation, interrupt)?;
+        let meeting = cachebench_runner::parts::join(experiment, &invitation, interrupt)?;
         if !is_quiet {
             terminal::note(&format!(
                 "This is {}, and all parts are there",

@@ -1,5 +1,6 @@
 //! Tells the user the memory and the disk space that a run needs, and warns if this machine has less or the run takes many minutes.
 
+use cachebench_model::plan::Experiment;
 use std::path::Path;
 
 use cachebench_model::plan::Plan;
@@ -59,15 +60,15 @@ fn size(bytes: u64) -> String {
 }
 
 /// Prints the [`warnings`] of a run. `out` is the folder for its results, if the user has named one.
-pub(crate) fn warn(plan: &Plan, out: Option<&Path>) {
+pub(crate) fn warn(experiment: &Experiment, out: Option<&Path>) {
     let folder = out.unwrap_or(Path::new(super::runs::REPORTS_FOLDER));
-    terminal::warnings(warnings(plan, &Needs::of(plan), folder));
+    terminal::warnings(warnings(experiment, &Needs::of(experiment), folder));
 }
 
 /// Returns a warning for each limit that the run would exceed if it wrote its results into `folder`. These are no errors, because
 /// the needs are only estimated.
-pub(crate) fn warnings(plan: &Plan, needs: &Needs, folder: &Path) -> Vec<String> {
-    let mut warnings = Vec::from_iter(long_work::of_run(plan, needs));
+pub(crate) fn warnings(experiment: &Experiment, needs: &Needs, folder: &Path) -> Vec<String> {
+    let mut warnings = Vec::from_iter(long_work::of_run(experiment, needs));
     if let Some(limit) = memory_limit().filter(|limit| needs.memory_bytes > *limit) {
         let cure = match needs.survival_bytes > needs.memory_bytes / 5 {
             true => "use fewer keys, or remove `survival` and the expectations that use it",
@@ -90,7 +91,7 @@ pub(crate) fn warnings(plan: &Plan, needs: &Needs, folder: &Path) -> Vec<String>
             "the results need {needed} of disk space, but only {free} are free; choose another folder with --out{table}"
         ));
     }
-    if plan.survival.probe && needs.recording_bytes > SIZE_MAX_BYTES {
+    if experiment.first().survival.probe && needs.recording_bytes > SIZE_MAX_BYTES {
         let (needed, limit) = (about(needs.recording_bytes), size(SIZE_MAX_BYTES));
         warnings.push(format!(
             "recording.json will have {needed}, but `report`, `compare` and `gate` read at most {limit}; to use them, run fewer keys, \

@@ -1,5 +1,6 @@
 //! What the subcommands that run a workload share: driving it, and saving its results.
 
+use cachebench_model::plan::Experiment;
 use std::borrow::Cow;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,7 +17,6 @@ use crate::command_line::terminal::long_step::LongStep;
 use crate::command_line::terminal::progress::Progress;
 use cachebench_files::write;
 use cachebench_files::write::{Saved, WriteError};
-use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::plot_files::Pngs;
@@ -38,12 +38,12 @@ pub(crate) struct Observers {
 
 impl Observers {
     pub(crate) fn new(
-        plan: &Plan,
+        experiment: &Experiment,
         metrics: Option<&String>,
         is_quiet: bool,
         is_verbose: bool,
     ) -> anyhow::Result<Self> {
-        let serve = |address: &String| Metrics::serve(address, plan);
+        let serve = |address: &String| Metrics::serve(address, experiment.first());
         let served = metrics.map(serve).transpose()?;
         if let Some((_, at)) = &served
             && !is_quiet
@@ -52,8 +52,8 @@ impl Observers {
         }
         Ok(Self {
             progress: match is_verbose {
-                true => Progress::new(plan, is_quiet),
-                false => Progress::passing(plan, is_quiet),
+                true => Progress::new(experiment, is_quiet),
+                false => Progress::passing(experiment, is_quiet),
             },
             metrics: served.map(|(metrics, _)| metrics),
         })
@@ -96,12 +96,12 @@ impl Observer for Observers {
 ///
 /// See [`runner::run`].
 pub(crate) fn drive(
-    plan: &Plan,
+    experiment: &Experiment,
     traces: &Traces,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
 ) -> Result<Recording, RunError> {
-    runner::run(plan, traces, own_command(), observer, interrupt)
+    runner::run(experiment, traces, own_command(), observer, interrupt)
 }
 
 /// A recording with its files.
@@ -225,7 +225,7 @@ pub(crate) fn save(
     provenance: &Provenance,
     folder: &Path,
 ) -> Result<Saved, WriteError> {
-    let fallback = fallback_folder(&recording.plan.name);
+    let fallback = fallback_folder(&recording.first_plan().name);
     let saved = write::save_with_provenance(recording, provenance, folder, &fallback)?;
     if let (Some(error), Some(folder)) = (&saved.instead, saved.path.parent()) {
         terminal::warning(&format!(

@@ -1,7 +1,8 @@
 //! Tells after a run or a simulation whether its caches were warm.
 
+use cachebench_model::plan::Capacity;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_planning::steady::Caches;
@@ -13,7 +14,7 @@ use cachebench_workload::{POLICY, directive};
 
 /// Returns `None` unless the answer is a hit ratio or a memory figure of traffic that may have a steady state.
 fn answered(recording: &Recording) -> Option<Answered> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let answer = unsteady::applies(recording).then(|| select::answer(recording))?;
     let deciding = answer.findings.first().and_then(|finding| finding.about);
     let metrics: Vec<_> = plan.answer_metrics().chain(deciding).collect();
@@ -45,12 +46,12 @@ fn answered(recording: &Recording) -> Option<Answered> {
 }
 
 /// The plan, the caches and the server of one pass of a simulation.
-pub(crate) type Simulated = (Plan, Vec<CacheSetting>, Option<ServerMemory>);
+pub(crate) type Simulated = (Experiment, Vec<CacheSetting>, Option<ServerMemory>);
 
 /// The variants of `recording` are those of all `passes`.
 pub(crate) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) {
-    let all = passes.iter().flat_map(|(plan, settings, server)| {
-        (0..settings.len()).map(move |place| (Caches::new(plan, settings, *server), place))
+    let all = passes.iter().flat_map(|(experiment, settings, server)| {
+        (0..settings.len()).map(move |place| (Caches::new(experiment, settings, *server), place))
     });
     // A sample can leave variants out.
     if all.clone().count() == recording.variants.len()
@@ -60,7 +61,7 @@ pub(crate) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) 
     }
 }
 
-pub(crate) fn judge_run(recording: &mut Recording, plan: &Plan) {
+pub(crate) fn judge_run(recording: &mut Recording, experiment: &Experiment) {
     if !recording.parts.is_empty() {
         return;
     }
@@ -69,20 +70,19 @@ pub(crate) fn judge_run(recording: &mut Recording, plan: &Plan) {
     };
     let all: Vec<_> = (0..recording.variants.len())
         .map(|variant| {
-            let own = plan.of_variant(variant);
+            let alone = experiment.only_variant(variant);
+            let own = alone.first();
             let shown = recording.server_of(&recording.variants[variant].label);
             let server = Some(if own.target.is_embedded() {
                 cachebench_workload::eviction::default_server(own).memory()
             } else {
                 ServerMemory::closest(&shown.name, &shown.version)
             });
-            let mut settings = variants::of_workload(own, server).ok()?;
-            let setting = settings.get_mut(variant)?;
+            let mut settings = variants::of_workload(&alone, server).ok()?;
+            let setting = settings.first_mut()?;
             // What the workload leaves open is as the server has shown it.
-            if let (None, Some(policy)) = (
-                directive(own, own.variants.get(variant)?, POLICY),
-                shown.configuration.get(POLICY),
-            ) {
+            if let (None, Some(policy)) = (directive(own, POLICY), shown.configuration.get(POLICY))
+            {
                 setting.policy = Policy::named(policy).ok()?;
             }
             if let (Capacity::AsConfigured, bytes @ 1..) = (
@@ -95,11 +95,11 @@ pub(crate) fn judge_run(recording: &mut Recording, plan: &Plan) {
             {
                 setting.size = variants::size(Capacity::Bytes(bytes), server);
             }
-            Some((own, settings, server))
+            Some((alone, settings, server))
         })
         .collect();
     unsteady::mark(recording, answered, |variant| {
-        let (plan, settings, server) = all.get(variant)?.as_ref()?;
-        Some((Caches::new(plan, settings, *server), variant))
+        let (experiment, settings, server) = all.get(variant)?.as_ref()?;
+        Some((Caches::new(experiment, settings, *server), variant))
     });
 }

@@ -20,7 +20,7 @@ pub(crate) fn goals(texts: &[String]) -> anyhow::Result<Vec<f64>> {
         "{ keys: { count: 1 }, phases: [ read: { name: replay, count: 1, on_miss: set } ] }",
     )?;
     let goal = |text: &String| {
-        let condition = objectives::objective("--objective", text, &plan)?.pop();
+        let condition = objectives::objective("--objective", text, plan.first())?.pop();
         let ordered =
             condition.and_then(|condition| match (condition.comparison, condition.sides) {
                 (Comparison::AtLeast | Comparison::Greater, [more, less])

@@ -2,7 +2,7 @@
 
 use crate::command_line::options::{self, objective_args::ObjectiveArgs};
 use crate::command_line::plan::sources;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 use cachebench_planning::goal::{Sought, database_objective};
 use cachebench_support::input::BadInput;
 
@@ -56,13 +56,13 @@ impl Goal {
     }
 
     /// Makes the goal the only expectations of `plan`.
-    pub(super) fn set(&self, plan: &mut Plan) -> anyhow::Result<()> {
+    pub(super) fn set(&self, experiment: &mut Experiment) -> anyhow::Result<()> {
         let mut objective = self.objectives.objective.clone();
         if let Some(limit) = sources::rate(DATABASE_LIMIT, self.database_limit.as_deref())? {
-            objective.push(database_objective(plan, limit)?);
+            objective.push(database_objective(experiment.first(), limit)?);
         }
-        plan.expect.clear();
-        ObjectiveArgs { objective }.add_to(plan)
+        experiment.plans_mut().for_each(|plan| plan.expect.clear());
+        ObjectiveArgs { objective }.add_to(experiment)
     }
 
     /// The options as a command line has them.

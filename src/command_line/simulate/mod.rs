@@ -4,6 +4,7 @@ pub(super) mod capture;
 mod goal;
 pub(super) mod study;
 
+use cachebench_model::plan::Experiment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -21,7 +22,7 @@ use super::source::trace_args::TraceArgs;
 use super::source::{self, Source, file_kind::Input, outside_files};
 use super::terminal;
 use super::terminal::long_step::LongStep;
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning::Warning;
@@ -57,7 +58,7 @@ const CACHES: [Setting; 2] = [Setting::Capacity, Setting::Policy];
 const PAYLOAD: &str = "payload";
 
 #[cfg(test)]
-type Pass = (Plan, Vec<CacheSetting>);
+type Pass = (Experiment, Vec<CacheSetting>);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -124,7 +125,7 @@ fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
             &[],
         );
     }
-    let recording = answer(arguments, resolved.plan, &|ttls| {
+    let recording = answer(arguments, resolved.experiment, &|ttls| {
         arguments.resolve(file, Some(ttls))
     })?;
     publish_recording(&recording, arguments)
@@ -146,9 +147,9 @@ fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
     if arguments.replaces_compared_sizes() {
         changes.compare_no(Dimension::CAPACITY);
     }
-    let plan = source.resolve(&changes)?.plan;
+    let experiment = source.resolve(&changes)?.experiment;
     let with_ttls = |ttls| source.resolve(&changes.clone().replacing(Some(ttls)));
-    let mut recording = answer(arguments, plan, &with_ttls)?;
+    let mut recording = answer(arguments, experiment, &with_ttls)?;
     let phases = recording.repetitions_mut().flat_map(|one| &mut one.phases);
     if let Some(state) = phases.flat_map(|phase| &mut phase.steady_state).next() {
         state.assumptions = assumptions;
@@ -192,14 +193,14 @@ fn write_caches(
 /// Simulates `plan`, or searches its TTL with the plans that `with_ttls` returns.
 fn answer(
     arguments: &Arguments,
-    plan: Plan,
+    experiment: Experiment,
     with_ttls: &dyn Fn(Edit) -> anyhow::Result<Resolved>,
 ) -> anyhow::Result<Recording> {
     if arguments.is_steady() {
         arguments.warn_of_unsteady_options();
     }
     let Some(Sought::Ttl(space)) = &arguments.goal.find else {
-        return of_plan(arguments, plan);
+        return of_plan(arguments, experiment);
     };
     if space.is_none()
         && arguments
@@ -211,7 +212,7 @@ fn answer(
         let why = "`--find ttl` would replace the TTLs of --ttl; name the keys whose TTL is sought, as in `--find 'ttl:page:*'`";
         return Err(BadInput(why.to_owned()).into());
     }
-    let (name, mut edit) = ttl_setting(&plan, space.as_deref())?;
+    let (name, mut edit) = ttl_setting(experiment.first(), space.as_deref())?;
     let recording = ttl_search::search(&name, |ttls| {
         edit.values = ttls;
         let resolved = with_ttls(edit.clone())?;
@@ -222,7 +223,7 @@ fn answer(
             let why = "--set gives the TTL that `--find ttl` is to search; remove one of the two";
             return Err(BadInput(why.to_owned()).into());
         }
-        of_plan(arguments, resolved.plan)
+        of_plan(arguments, resolved.experiment)
     })?;
     if recording
         .variants
@@ -235,24 +236,27 @@ fn answer(
     Ok(recording)
 }
 
-fn of_plan(arguments: &Arguments, plan: Plan) -> anyhow::Result<Recording> {
-    let has_one_load = !plan.has_own_plans() && !arguments.goal.finds_ttl();
-    let is_as_written = variants::compares_without_sizes(&plan) && !arguments.chooses_caches();
-    let has_redis = plan.own_plans().iter().any(|own| !own.is_on_memcached());
+fn of_plan(arguments: &Arguments, experiment: Experiment) -> anyhow::Result<Recording> {
+    let has_one_load = !experiment.compares_loads() && !arguments.goal.finds_ttl();
+    let is_as_written =
+        variants::compares_without_sizes(&experiment) && !arguments.chooses_caches();
+    let has_redis = experiment.plans().any(|own| !own.is_on_memcached());
     let mut passes = Vec::new();
-    let mut recording = simulate::own_plans::for_each(plan, |mut plan| {
+    let mut recording = simulate::loads::for_each(&experiment, |mut experiment| {
         if arguments.goal.is_given() {
-            arguments.goal.set(&mut plan)?;
+            arguments.goal.set(&mut experiment)?;
         }
-        plan.following.wants_fates |= arguments.fates;
         if arguments.fates {
-            plan.imply_survival();
+            for plan in experiment.plans_mut() {
+                plan.following.wants_fates = true;
+                plan.imply_survival();
+            }
         }
         // In a comparison of Redis and memcached, --memory-like is meant for Redis.
-        let server = if has_redis && plan.is_on_memcached() {
+        let server = if has_redis && experiment.first().is_on_memcached() {
             None
         } else {
-            arguments.counted_server(&mut plan)?
+            arguments.counted_server(&mut experiment)?
         };
         let mut method = Method {
             share: arguments.sample,
@@ -260,29 +264,29 @@ fn of_plan(arguments: &Arguments, plan: Plan) -> anyhow::Result<Recording> {
             is_steady: arguments.is_steady(),
         };
         if method.is_steady {
-            memory_caps::check_values(&plan, Work::SteadyState).map_err(BadInput)?;
+            memory_caps::check_values(&experiment, Work::SteadyState).map_err(BadInput)?;
         }
         let (settings, findings) = if is_as_written {
             (
-                variants::of_workload(&plan, server).map_err(BadInput::from)?,
+                variants::of_workload(&experiment, server).map_err(BadInput::from)?,
                 None,
             )
         } else {
-            arguments.caches(&mut plan, method)?
+            arguments.caches(&mut experiment, method)?
         };
         // A TTL can be far longer than the phases, which would then show only a cold cache.
-        method.is_steady |=
-            arguments.goal.finds_ttl() && computed::tells_all(method.caches(&plan, &settings));
+        method.is_steady |= arguments.goal.finds_ttl()
+            && computed::tells_all(method.caches(&experiment, &settings));
         if has_one_load && !method.is_steady {
             arguments.warn_of_unused_server(&settings, findings.is_some());
         }
         let is_plain =
             !method.is_steady && findings.as_ref().is_none_or(|findings| !findings.is_steady);
-        let mut recording = record(arguments, &mut plan, &settings, method, findings)?;
+        let mut recording = record(arguments, &mut experiment, &settings, method, findings)?;
         recording
             .warnings
-            .extend(arguments.unmeasured_version(&plan, &settings));
-        passes.extend(is_plain.then_some((plan, settings, server)));
+            .extend(arguments.unmeasured_version(&experiment, &settings));
+        passes.extend(is_plain.then_some((experiment, settings, server)));
         anyhow::Ok(recording)
     })?;
     steadiness::judge_simulation(&mut recording, &passes);
@@ -291,48 +295,53 @@ fn of_plan(arguments: &Arguments, plan: Plan) -> anyhow::Result<Recording> {
 
 fn record(
     arguments: &Arguments,
-    plan: &mut Plan,
+    experiment: &mut Experiment,
     settings: &[CacheSetting],
     method: Method,
     findings: Option<Findings>,
 ) -> Result<Recording, BadInput> {
     let step = LongStep::begin("simulating", false);
-    let mut recording =
-        if method.is_steady || findings.as_ref().is_some_and(|findings| findings.is_steady) {
-            let caches = method.caches(plan, settings);
-            let recording = match arguments.goal.is_given() {
-                true => computed::recording(caches)?,
-                false => computed::recording_with_curves(caches)?,
-            };
-            Recording {
-                command: runs::own_command(),
-                ..recording
-            }
-        } else {
-            if findings.is_none() {
-                let warnings = auto_warm_up::resolve(plan, settings, method.server, false);
-                plan.warnings.extend(warnings);
-            }
-            let share = findings
-                .as_ref()
-                .map_or(method.share, |findings| findings.share);
-            let share = share.unwrap_or_else(|| scaled_plan::usual_share(plan, settings, 1));
-            long_work::of_simulation(plan, scaled_plan::seconds(plan, settings), share)
-                .inspect(|warning| terminal::warning(warning));
-            let key_bytes = Vec::from_iter(settings.iter().map(simulate::least_key_bytes));
-            memory_caps::check_simulation(plan, &key_bytes, share).map_err(BadInput)?;
-            simulate::with_progress(
-                plan,
-                arguments.trace.traces(),
-                settings,
-                share,
-                runs::own_command(),
-                &|share| step.reached(share),
-            )?
+    let mut recording = if method.is_steady
+        || findings.as_ref().is_some_and(|findings| findings.is_steady)
+    {
+        let caches = method.caches(experiment, settings);
+        let recording = match arguments.goal.is_given() {
+            true => computed::recording(caches)?,
+            false => computed::recording_with_curves(caches)?,
         };
+        Recording {
+            command: runs::own_command(),
+            ..recording
+        }
+    } else {
+        if findings.is_none() {
+            auto_warm_up::resolve(experiment, settings, method.server, false);
+        }
+        let share = findings
+            .as_ref()
+            .map_or(method.share, |findings| findings.share);
+        let share =
+            share.unwrap_or_else(|| scaled_plan::usual_share(experiment.first(), settings, 1));
+        long_work::of_simulation(
+            experiment,
+            scaled_plan::seconds(experiment.first(), settings),
+            share,
+        )
+        .inspect(|warning| terminal::warning(warning));
+        let key_bytes = Vec::from_iter(settings.iter().map(simulate::least_key_bytes));
+        memory_caps::check_simulation(experiment.first(), &key_bytes, share).map_err(BadInput)?;
+        simulate::with_progress(
+            experiment,
+            arguments.trace.traces(),
+            settings,
+            share,
+            runs::own_command(),
+            &|share| step.reached(share),
+        )?
+    };
     if let Some(findings) = findings {
         let is_steady = findings.is_steady;
-        findings.add_to(&mut recording, plan, settings)?;
+        findings.add_to(&mut recording, experiment, settings)?;
         if is_steady {
             computed::leave_out_refusing(&mut recording)?;
         }
@@ -361,9 +370,9 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(file.clone()));
     let prepare = |reading: &TraceArgs, file: &Path| {
-        let mut plan = reading.resolve(file, &options, None)?.plan;
-        let server = arguments.counted_server(&mut plan)?;
-        Ok((plan, server))
+        let mut experiment = reading.resolve(file, &options, None)?.experiment;
+        let server = arguments.counted_server(&mut experiment)?;
+        Ok((experiment, server))
     };
     caches.study(&files, &arguments.trace, &prepare, &|study| {
         publish_study(arguments, study)
@@ -413,6 +422,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
         loaded
             .requests
             .as_ref()
+            .map(Experiment::first)
             .filter(|_| !arguments.format.is_text()),
         arguments.trace.traces(),
         loaded.sampled_sizes.as_ref(),
@@ -462,7 +472,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
 }
 
 fn publish_recording(recording: &Recording, arguments: &Arguments) -> anyhow::Result<Exit> {
-    let folder = runs::folder(arguments.out.as_deref(), &recording.plan.name);
+    let folder = runs::folder(arguments.out.as_deref(), &recording.first_plan().name);
     let pngs = arguments.png.wanted();
     let runs::SavedResults {
         tables,
@@ -564,17 +574,17 @@ impl Arguments {
             }
         };
         let mut passes = Vec::new();
-        for mut plan in resolved.plan.own_plans().to_vec() {
-            let server = self.counted_server(&mut plan)?;
+        for mut experiment in resolved.experiment.by_load() {
+            let server = self.counted_server(&mut experiment)?;
             let (caches, _) = self.caches(
-                &mut plan,
+                &mut experiment,
                 Method {
                     share: None,
                     server,
                     is_steady: false,
                 },
             )?;
-            passes.push((plan, caches));
+            passes.push((experiment, caches));
         }
         Ok((resolved, passes))
     }
@@ -672,26 +682,27 @@ impl Arguments {
             changes.compare_no(Dimension::CAPACITY);
         }
         let resolved = source.resolve(&changes)?;
-        outside_files::check_traces(&resolved.plan, self.trace.traces())?;
+        outside_files::check_traces(&resolved.experiment, self.trace.traces())?;
         Ok(resolved)
     }
 
     /// Returns the caches to simulate, and makes them the variants of `plan`.
     fn caches(
         &self,
-        plan: &mut Plan,
+        experiment: &mut Experiment,
         method: Method,
     ) -> anyhow::Result<(Vec<CacheSetting>, Option<Findings>)> {
         let policies = self.policies()?;
         let traces = self.trace.traces();
-        let mut sizes = choices::capacities(&self.sizes()?, plan, traces, self.share())?;
-        let with = |plan: &mut Plan, sizes: &[Capacity]| {
+        let mut sizes =
+            choices::capacities(&self.sizes()?, experiment.first(), traces, self.share())?;
+        let with = |experiment: &mut Experiment, sizes: &[Capacity]| {
             let sizes: Vec<_> = sizes
                 .iter()
                 .map(|size| variants::size(*size, method.server))
                 .collect();
             Ok(variants::choose(
-                plan,
+                experiment,
                 traces,
                 method.server,
                 &policies,
@@ -705,13 +716,13 @@ impl Arguments {
                 Box::new(move |share| step.reached(share))
             };
             let (settings, findings) =
-                size_search::search(&begin, &sizes, plan, traces, &with, method)?;
+                size_search::search(&begin, &sizes, experiment, traces, &with, method)?;
             return Ok((settings, Some(findings)));
         }
         if method.is_steady && sizes.is_empty() {
-            sizes = self.steady_sizes(plan, method)?;
+            sizes = self.steady_sizes(experiment, method)?;
         }
-        Ok((with(plan, &sizes)?, None))
+        Ok((with(experiment, &sizes)?, None))
     }
 
     /// Half of today's limit, that limit, and twice as much; empty if there is none.
@@ -723,7 +734,11 @@ impl Arguments {
     }
 
     /// The sizes for a steady state if the options give none. Empty if the workload decides.
-    fn steady_sizes(&self, plan: &Plan, method: Method) -> Result<Vec<Capacity>, BadInput> {
+    fn steady_sizes(
+        &self,
+        experiment: &Experiment,
+        method: Method,
+    ) -> Result<Vec<Capacity>, BadInput> {
         if !self.around_today().is_empty() {
             return Ok(self
                 .around_today()
@@ -731,14 +746,14 @@ impl Arguments {
                 .map(Capacity::Bytes)
                 .collect());
         }
-        let written = variants::of_workload(plan, method.server)?;
+        let written = variants::of_workload(experiment, method.server)?;
         let is_open = written
             .iter()
             .all(|setting| setting.size == CacheSize::Unlimited)
-            && plan.expect.is_empty()
-            && !workload::eviction::asks_for_memory(plan);
+            && experiment.first().expect.is_empty()
+            && !workload::eviction::asks_for_memory(experiment.first());
         Ok(if is_open {
-            computed::usual_sizes(method.caches(plan, &written))?
+            computed::usual_sizes(method.caches(experiment, &written))?
         } else {
             Vec::new()
         })
@@ -746,7 +761,7 @@ impl Arguments {
 
     /// What the answer to --keys depends on, although no option says so.
     fn remarks_on_keys(&self, resolved: &Resolved) -> Result<Vec<String>, BadInput> {
-        let plans = resolved.plan.own_plans().iter();
+        let plans = resolved.experiment.plans();
         let mut spaces = plans
             .flat_map(|own| &own.key_traffic)
             .flat_map(|traffic| &traffic.spaces);
@@ -812,18 +827,29 @@ impl Arguments {
     }
 
     /// Says so if the memory of the target's version has not been measured.
-    fn unmeasured_version(&self, plan: &Plan, settings: &[CacheSetting]) -> Option<Warning> {
-        let mut directives = plan.all_directives();
+    fn unmeasured_version(
+        &self,
+        experiment: &Experiment,
+        settings: &[CacheSetting],
+    ) -> Option<Warning> {
+        let mut directives = experiment.plans().flat_map(|plan| &plan.directives);
         let is_of_target = !self.options.has(Setting::MemoryLike)
             && has_bytes(settings)
             && !directives.any(|directive| directive.name == MEMORY_LIKE);
-        is_of_target.then(|| server_of(&plan.target).1.as_deref().map(Warning::remark))?
+        is_of_target.then(|| {
+            server_of(&experiment.first().target)
+                .1
+                .as_deref()
+                .map(Warning::remark)
+        })?
     }
 
     /// The server whose memory per key counts.
-    fn counted_server(&self, plan: &mut Plan) -> anyhow::Result<Option<ServerMemory>> {
+    fn counted_server(&self, experiment: &mut Experiment) -> anyhow::Result<Option<ServerMemory>> {
         if let Some((name, server)) = self.server()? {
-            replace_memory_like(plan, name, server);
+            experiment
+                .plans_mut()
+                .for_each(|plan| replace_memory_like(plan, name, server));
             return Ok(Some(server));
         }
         // A share of the bytes is one of the names and values in the trace.
@@ -833,10 +859,13 @@ impl Arguments {
                 .iter()
                 .any(|size| matches!(size, Size::OfBytes(_)));
         if counts_payload {
-            plan.directives
-                .retain(|directive| directive.name != MEMORY_LIKE);
+            for plan in experiment.plans_mut() {
+                plan.directives
+                    .retain(|directive| directive.name != MEMORY_LIKE);
+            }
         }
-        Ok((!counts_payload && !plan.is_on_memcached()).then(|| server_of(&plan.target).0))
+        Ok((!counts_payload && !experiment.first().is_on_memcached())
+            .then(|| server_of(&experiment.first().target).0))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Simulates the same policies and sizes on each of several traces.
 
+use cachebench_model::plan::Experiment;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -10,7 +11,6 @@ use std::time::Duration;
 use crate::command_line::source::trace_args::TraceArgs;
 use crate::command_line::terminal::long_step::LongStep;
 use crate::command_line::{Exit, end_process, signals, terminal};
-use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Reads, Recording};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_report::study::{FailedTrace, Study, StudyRow};
@@ -43,7 +43,7 @@ pub(crate) struct Simulated {
 
 /// Returns the plan for a trace, and the server whose memory counts.
 type Prepare<'a> =
-    &'a (dyn Fn(&TraceArgs, &Path) -> anyhow::Result<(Plan, Option<ServerMemory>)> + Sync);
+    &'a (dyn Fn(&TraceArgs, &Path) -> anyhow::Result<(Experiment, Option<ServerMemory>)> + Sync);
 
 /// The caller fills in the capacity of the cache.
 fn row_of(file: &Path, policy: Policy, size: Size, outcome: Outcome) -> StudyRow {
@@ -108,7 +108,7 @@ impl Caches {
     fn simulate_reads(
         &self,
         file: &Path,
-        plan: &Plan,
+        experiment: &Experiment,
         traces: &Traces,
     ) -> Result<Option<Simulated>, BadInput> {
         let share = |size: &Size| match size {
@@ -118,10 +118,12 @@ impl Caches {
         let Some(shares) = self.sizes.iter().map(share).collect::<Option<Vec<_>>>() else {
             return Ok(None);
         };
-        let Some(trace) = ReadTrace::open(plan, traces, &self.policies)? else {
+        let Some(trace) = ReadTrace::open(experiment.first(), traces, &self.policies)? else {
             return Ok(None);
         };
-        let warnings = check_traces::look(plan, traces).map_err(BadInput)?.remarks;
+        let warnings = check_traces::look(experiment, traces)
+            .map_err(BadInput)?
+            .remarks;
         let rooms: Vec<_> = shares
             .into_iter()
             .map(|share| choices::part(trace.keys, share))
@@ -145,27 +147,27 @@ impl Caches {
     pub(crate) fn simulate(
         &self,
         file: &Path,
-        mut plan: Plan,
+        mut experiment: Experiment,
         traces: &Traces,
         server: Option<ServerMemory>,
     ) -> Result<Simulated, BadInput> {
-        if let Some(simulated) = self.simulate_reads(file, &plan, traces)? {
+        if let Some(simulated) = self.simulate_reads(file, &experiment, traces)? {
             return Ok(simulated);
         }
-        let capacities = choices::capacities(&self.sizes, &plan, traces, self.sample)?;
+        let capacities = choices::capacities(&self.sizes, experiment.first(), traces, self.sample)?;
         let rooms = capacities
             .into_iter()
             .map(|capacity| variants::size(capacity, server))
             .collect::<Vec<_>>();
         let settings = variants::choose(
-            &mut plan,
+            &mut experiment,
             traces,
             server,
             &self.policies,
             &rooms,
             self.sample,
         )?;
-        let recording = simulate(&plan, traces, &settings, self.sample, Vec::new())?;
+        let recording = simulate(&experiment, traces, &settings, self.sample, Vec::new())?;
         let warnings = [doubts(&recording), recording.warning_sentences()].concat();
         // On a small trace, several shares can be the same cache.
         let row = |size: Size, room, policy: Policy| {
@@ -175,7 +177,7 @@ impl Caches {
             let variant = recording
                 .variants
                 .iter()
-                .find(|variant| variant.label == plan.variants[index].label)?;
+                .find(|variant| variant.label == experiment.variants[index].label)?;
             let repetition = variant.repetitions.first()?;
             let phase = repetition.phases.first()?;
             let outcome = Outcome {

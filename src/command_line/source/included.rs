@@ -1,11 +1,12 @@
 //! Reads the configuration files that a workload names in the directive `include`.
 
+use cachebench_model::plan::Variant;
 use std::path::Path;
 
 use embedded_server::config;
 
 use crate::command_line::serve;
-use cachebench_model::plan::{Capacity, Directive, Plan, Target};
+use cachebench_model::plan::{Capacity, Directive, Target};
 use cachebench_support::input::BadInput;
 use cachebench_targets::directive_support;
 use cachebench_workload::POLICY;
@@ -21,9 +22,13 @@ const TAKEN: [&str; 22] = [
     "stream-node-", "hll-", "appendonly", "appendfsync", "auto-aof-", "save", "io-threads", "databases", "maxclients", "client-output-",
 ];
 
-/// Puts the directives of included files into `plan`. With `has_default_policy`, its policy gives way to an included one.
+/// Puts the directives of included files into `variant`. With `has_default_policy`, its policy gives way to an included one.
 pub(super) fn read_into(
-    plan: &mut Plan,
+    Variant {
+        plan,
+        directives: compared,
+        ..
+    }: &mut Variant,
     is_simulated: bool,
     has_default_policy: bool,
 ) -> Result<(), BadInput> {
@@ -32,11 +37,7 @@ pub(super) fn read_into(
         return Ok(());
     }
     let is_spawned = plan.target.is_spawned() && !is_simulated;
-    let lists = plan
-        .variants
-        .iter_mut()
-        .map(|variant| &mut variant.directives);
-    for directives in lists.chain([&mut plan.directives]) {
+    for directives in [compared, &mut plan.directives] {
         let Some(place) = directives.iter().position(|own| own.name == INCLUDE) else {
             continue;
         };
@@ -122,9 +123,9 @@ mod tests {
             "keys: 9\nphases: [ save ]\ntarget: {{ spawn: {{ program: redis-server, {settings} }} }}"
         );
         let mut plan = cachebench_workload::parse(&yaml.replace("FILE", path)).unwrap();
-        read_into(&mut plan, is_simulated, false).map_err(|error| error.0)?;
+        read_into(&mut plan.variants[0], is_simulated, false).map_err(|error| error.0)?;
         let line = |own: &Directive| format!("{} {}", own.name, own.value.replace(path, "FILE"));
-        let lines: Vec<_> = plan.directives.iter().map(line).collect();
+        let lines: Vec<_> = plan.first().directives.iter().map(line).collect();
         Ok(lines.join(", "))
     }
 

@@ -9,6 +9,7 @@ pub(super) mod trace_args;
 pub(super) mod workload_args;
 pub(super) mod workload_source;
 
+use cachebench_model::plan::Plan;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
@@ -153,35 +154,41 @@ impl Source {
             Kind::Example(..) | Kind::Trace(_) => problems,
         })?;
         let has_default_policy = resolved.has_default(Setting::Policy);
-        let plan = &mut resolved.plan;
+        let experiment = &mut resolved.experiment;
         match &self.kind {
             Kind::File {
                 path,
                 outside,
                 test,
             } => {
-                plan.change_all(|own| outside.mark(own));
-                let completed = test.as_ref().map(|test| test.complete(plan)).transpose();
+                experiment.plans_mut().for_each(|plan| outside.mark(plan));
+                let completed = test
+                    .as_ref()
+                    .map(|test| test.complete(experiment))
+                    .transpose();
                 completed.with_context(|| path.display().to_string())?;
             }
-            Kind::Example(..) => plan.change_all(|own| {
-                for path in own.traces_mut().flat_map(|trace| &mut trace.files) {
+            Kind::Example(..) => {
+                let traces = experiment.plans_mut().flat_map(Plan::traces_mut);
+                for path in traces.flat_map(|trace| &mut trace.files) {
                     *path = self.built_in(path).map_or(path.clone(), BuiltIn::location);
                 }
-            }),
-            Kind::Trace(trace) => trace.replayed_by(plan),
+            }
+            Kind::Trace(trace) => experiment
+                .plans_mut()
+                .for_each(|plan| trace.replayed_by(plan)),
             Kind::Written(..) => {}
         }
-        plan.try_change_all(|own| {
-            included::read_into(own, changes.is_simulated, has_default_policy)
-        })?;
-        trace_args::decide_on_miss(plan);
+        for variant in &mut experiment.variants {
+            included::read_into(variant, changes.is_simulated, has_default_policy)?;
+        }
+        trace_args::decide_on_miss(experiment);
         let work = if changes.is_simulated {
             Work::Simulation
         } else {
             Work::Run
         };
-        memory_caps::check_values(plan, work).map_err(BadInput)?;
+        memory_caps::check_values(experiment, work).map_err(BadInput)?;
         Ok(resolved)
     }
 

@@ -1,5 +1,6 @@
 //! Finds the files that a workload names outside its own folder and the working directory, and keeps their text out of the results.
 
+use cachebench_model::plan::Experiment;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
@@ -80,7 +81,7 @@ impl OutsideFiles {
                 });
             }
         }
-        if let Some(path) = cachebench_workload::snapshots(plan).find(|path| self.is_outside(path))
+        if let Some(path) = cachebench_workload::snapshot(plan).filter(|path| self.is_outside(path))
         {
             files.push(OutsideFile {
                 path,
@@ -111,9 +112,9 @@ impl OutsideFiles {
 }
 
 /// Refuses an outside file that is no trace, before other readers quote it in their errors.
-pub(crate) fn check_traces(plan: &Plan, traces: &Traces) -> Result<(), BadInput> {
-    if !plan.outside_files.is_empty() {
-        look(plan, traces).map_err(BadInput)?;
+pub(crate) fn check_traces(experiment: &Experiment, traces: &Traces) -> Result<(), BadInput> {
+    if !experiment.first().outside_files.is_empty() {
+        look(experiment, traces).map_err(BadInput)?;
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! A trace that is given without a workload file: the arguments that say how it is read, and the workload that replays it.
 
+use cachebench_model::plan::Experiment;
 use std::path::{Path, PathBuf};
 
 use super::file_kind::{self, Input};
@@ -92,13 +93,11 @@ impl TraceSource {
 
     /// Gives `plan` what the text of a workload cannot always hold, such as a path that is no UTF-8.
     pub(crate) fn replayed_by(&self, plan: &mut Plan) {
-        plan.change_all(|own| {
-            own.name = self.name.clone().unwrap_or(own.name.clone());
-            for trace in own.traces_mut() {
-                trace.files.clone_from(&self.files);
-                trace.format = self.format.clone();
-            }
-        });
+        plan.name = self.name.clone().unwrap_or(plan.name.clone());
+        for trace in plan.traces_mut() {
+            trace.files.clone_from(&self.files);
+            trace.format = self.format.clone();
+        }
     }
 }
 
@@ -169,8 +168,8 @@ impl TraceArgs {
     }
 
     /// Returns a plan that replays a trace in simulated caches.
-    pub(crate) fn plan(&self, trace: &Path) -> anyhow::Result<Plan> {
-        Ok(self.resolve(trace, &Options::default(), None)?.plan)
+    pub(crate) fn plan(&self, trace: &Path) -> anyhow::Result<Experiment> {
+        Ok(self.resolve(trace, &Options::default(), None)?.experiment)
     }
 
     /// Like [`Self::plan`], with `options`, and with the TTLs that a search tries.
@@ -342,17 +341,15 @@ fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces) -> OnMiss {
 }
 
 /// Gives the tables of `replay` phases without `on_miss` the default that they have without a workload.
-pub(super) fn decide_on_miss(plan: &mut Plan) {
+pub(super) fn decide_on_miss(experiment: &mut Experiment) {
     let traces = Traces::default();
-    plan.change_all(|own| {
-        for trace in own.traces_mut() {
-            if std::mem::take(&mut trace.may_learn) {
-                // Only the rows of a trace that learns are read as commands, which the search for refills needs.
-                trace.learns = true;
-                trace.learns = traces.usually_learns(trace);
-            }
+    for trace in experiment.plans_mut().flat_map(Plan::traces_mut) {
+        if std::mem::take(&mut trace.may_learn) {
+            // Only the rows of a trace that learns are read as commands, which the search for refills needs.
+            trace.learns = true;
+            trace.learns = traces.usually_learns(trace);
         }
-    });
+    }
 }
 
 fn no_table(source: &Path) -> BadInput {

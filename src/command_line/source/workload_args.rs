@@ -1,5 +1,7 @@
 //! The arguments with which `run`, `check` and `gate` get the plan of a workload or a trace.
 
+use cachebench_model::plan::Dimension;
+use cachebench_model::plan::Experiment;
 use std::path::Path;
 
 use super::file_kind::Input;
@@ -7,7 +9,7 @@ use super::trace_args::ReadingArgs;
 use super::{Source, outside_files};
 use crate::command_line::options::{self, Options, option_values, shared::TargetArgs};
 use crate::command_line::{exit_code::Exit, terminal};
-use cachebench_model::plan::{Plan, Target};
+use cachebench_model::plan::Target;
 use cachebench_planning::steady::auto_warm_up;
 use cachebench_support::input::BadInput;
 use cachebench_support::{mask, shell};
@@ -46,9 +48,9 @@ impl WorkloadArgs {
     ///
     /// [`BadInput`] when the file cannot be read, and [`Problems`](cachebench_workload::Problems) when the workload is
     /// invalid.
-    pub(crate) fn load(&self, file: &Path) -> anyhow::Result<Plan> {
-        let plan = self.plan(file, &self.servers.target, &[])?;
-        if !plan.own_plans().iter().any(|own| own.target.is_external()) {
+    pub(crate) fn load(&self, file: &Path) -> anyhow::Result<Experiment> {
+        let experiment = self.plan(file, &self.servers.target, &[])?;
+        if !experiment.plans().any(|own| own.target.is_external()) {
             let why = "applies only to a server that is already running; add --target redis://HOST:PORT, or remove it";
             // A password shows that the user means to measure another server than this one.
             if self.servers.password.variable().is_some() {
@@ -58,7 +60,7 @@ impl WorkloadArgs {
                 terminal::ignored("--key-prefix", &format!("it {why}"));
             }
         }
-        Ok(plan)
+        Ok(experiment)
     }
 
     /// Reads the workload for one target of an A/B test. `set` holds the values of `option`, which are for that target only.
@@ -71,7 +73,7 @@ impl WorkloadArgs {
         file: &Path,
         target: &str,
         (option, set): (&str, &[String]),
-    ) -> anyhow::Result<Plan> {
+    ) -> anyhow::Result<Experiment> {
         let edits: Vec<Edit> = set.iter().map(|text| Edit::set(option, text)).collect();
         self.plan(file, &[target.to_owned()], &edits)
     }
@@ -179,20 +181,31 @@ impl WorkloadArgs {
         Ok((source, changes, resolved))
     }
 
-    fn plan(&self, file: &Path, targets: &[String], further: &[Edit]) -> anyhow::Result<Plan> {
+    fn plan(
+        &self,
+        file: &Path,
+        targets: &[String],
+        further: &[Edit],
+    ) -> anyhow::Result<Experiment> {
         let (source, mut changes, resolved) = self.resolve(file, targets, further)?;
-        let mut plan = auto_warm_up::for_run(resolved.plan);
+        let mut experiment = auto_warm_up::for_run(resolved.experiment);
         // The number of `new` keys follows from the lengths of the phases, and a run keeps a count for each key.
-        if plan.key_traffic.is_some() && plan.phases.iter().any(|phase| phase.lasts_until_steady) {
-            for (index, phase) in plan
+        if experiment.first().key_traffic.is_some()
+            && experiment
+                .first()
+                .phases
+                .iter()
+                .any(|phase| phase.lasts_until_steady)
+        {
+            for (index, phase) in experiment
+                .first()
                 .phases
                 .iter()
                 .enumerate()
                 .filter(|(_, phase)| phase.lasts_until_steady)
             {
-                let counts = plan
-                    .own_plans()
-                    .iter()
+                let counts = experiment
+                    .plans()
                     .filter_map(|own| own.phases.get(index)?.load()?.until.count());
                 let path = format!("phases.{}.count", phase.name);
                 changes.edits.extend(
@@ -201,20 +214,20 @@ impl WorkloadArgs {
                         .map(|count| Edit::at("warm_up", &path, &count.to_string())),
                 );
             }
-            plan = auto_warm_up::for_run(source.resolve(&changes)?.plan);
+            experiment = auto_warm_up::for_run(source.resolve(&changes)?.experiment);
         }
         // The file could send the password to a server of its author.
-        let is_compared = plan.matrix().has_targets();
+        let is_compared = experiment.compares(Dimension::TARGET);
         if self.servers.password.command().is_some() && (changes.target.is_none() || is_compared) {
             let message = "--password-command applies only to a server that the command line names; add --target \
                 rediss://USER@HOST:PORT, and compare no targets";
             return Err(BadInput(message.to_owned()).into());
         }
-        plan.change_all(|own| {
-            if let Target::Endpoint(endpoint) = &mut own.target {
+        for plan in experiment.plans_mut() {
+            if let Target::Endpoint(endpoint) = &mut plan.target {
                 self.servers.password.apply(endpoint);
             }
-        });
-        Ok(plan)
+        }
+        Ok(experiment)
     }
 }

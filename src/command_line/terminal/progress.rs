@@ -1,5 +1,6 @@
 //! Shows the progress of a run on stderr: a live view on a terminal, one line per repetition in a log.
 
+use cachebench_model::plan::Experiment;
 use std::time::{Duration, Instant};
 
 use unicode_truncate::UnicodeTruncateStr as _;
@@ -9,7 +10,7 @@ use super::long_step::LongStep;
 use super::time_left::TimeLeft;
 use super::{live_charts, progress_view};
 use crate::command_line::terminal;
-use cachebench_model::plan::{Plan, Variant};
+use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::stats::format;
 use cachebench_report::text::wrap;
@@ -69,15 +70,12 @@ struct Planned {
     what: String,
 }
 
-fn events(plan: &Plan, variant: &Variant) -> Vec<Planned> {
+fn events(plan: &Plan) -> Vec<Planned> {
     let of_cluster = plan
         .events
         .iter()
         .map(|one| (one.phase, one.at, plan.worded(&one.deed)));
-    let of_application = plan
-        .application_of(Some(variant))
-        .into_iter()
-        .flat_map(|one| &one.events);
+    let of_application = plan.application.iter().flat_map(|one| &one.events);
     let all =
         of_cluster.chain(of_application.map(|one| (one.phase, one.at, one.action.to_string())));
     let mut events: Vec<Planned> = all
@@ -102,17 +100,17 @@ enum Style {
 
 impl Progress {
     /// Creates the progress display for a run of `plan`.
-    pub(crate) fn new(plan: &Plan, is_quiet: bool) -> Self {
+    pub(crate) fn new(experiment: &Experiment, is_quiet: bool) -> Self {
         let style = match (is_quiet, terminal::is_interactive()) {
             (true, _) => Style::Silent,
             (false, true) => Style::Live(None),
             (false, false) => Style::Log(Instant::now()),
         };
         let (repetition, phase) = (String::new(), String::new());
-        let runs = plan.variants.len() * plan.repeat.max(1) as usize;
+        let runs = experiment.runs();
         Self {
             style,
-            variants: plan.variants.len(),
+            variants: experiment.variants.len(),
             runs,
             begun: 0,
             repetition,
@@ -121,25 +119,23 @@ impl Progress {
             ended: Vec::new(),
             step: None,
             started: Instant::now(),
-            time_left: TimeLeft::new(plan, runs),
-            events: plan
-                .variants
-                .iter()
-                .map(|variant| events(plan, variant))
-                .collect(),
+            time_left: TimeLeft::new(experiment, runs),
+            events: experiment.plans().map(events).collect(),
             variant: 0,
             coming: Vec::new(),
             passing: None,
-            unit: plan.throughput_unit(&plan.phases),
+            unit: experiment
+                .first()
+                .throughput_unit(&experiment.first().phases),
             history: History::default(),
             charts: None,
         }
     }
 
     /// Like [`Self::new`], but only early warnings remain on a terminal. A log also gets signs of life.
-    pub(crate) fn passing(plan: &Plan, is_quiet: bool) -> Self {
-        let mut progress = Self::new(plan, is_quiet);
-        progress.passing = Some(vec![outline(plan)]);
+    pub(crate) fn passing(experiment: &Experiment, is_quiet: bool) -> Self {
+        let mut progress = Self::new(experiment, is_quiet);
+        progress.passing = Some(vec![outline(experiment)]);
         progress
     }
 

@@ -1,6 +1,7 @@
 //! Estimates how long a run will still take.
 
-use cachebench_model::plan::{Action, Phase, PhaseEnd, Plan, Rate};
+use cachebench_model::plan::Experiment;
+use cachebench_model::plan::{Action, Phase, PhaseEnd, Rate};
 use cachebench_runner::{PhaseLength, Progress, concurrency};
 
 /// What is known about the length of a phase before it has run.
@@ -33,14 +34,14 @@ pub(crate) struct TimeLeft {
 }
 
 impl TimeLeft {
-    pub(crate) fn new(plan: &Plan, repetitions: usize) -> Self {
-        let phases = plan.phases.iter();
+    pub(crate) fn new(experiment: &Experiment, repetitions: usize) -> Self {
+        let phases = experiment.first().phases.iter();
         Self {
             planned: phases
                 .map(|phase| (!phase.beside).then(|| planned(phase)))
                 .collect(),
             waiting: repetitions,
-            is_staggered: plan.may_stagger() || concurrency(plan) > 1,
+            is_staggered: experiment.may_stagger() || concurrency(experiment) > 1,
             ..Self::default()
         }
     }

@@ -68,7 +68,7 @@ fn header(recording: &Recording) -> IntervalLogWriterBuilder {
         .add_comment("[Histogram log format version 1.3]")
         .add_comment(&format!(
             "[{} by cachebench {}; nanoseconds]",
-            mask::one_line(&recording.plan.name),
+            mask::one_line(&recording.first_plan().name),
             mask::one_line(&recording.cachebench)
         ))
         .with_max_value_divisor(NANOSECONDS_PER_MILLISECOND);

@@ -20,7 +20,7 @@ pub(crate) fn write(recording: &Recording, out: &mut impl Write) -> io::Result<(
     for variant in &recording.variants {
         for (number, repetition) in variant.repetitions.iter().enumerate() {
             let prefix = format!("{},{}", field(&variant.label), number + 1);
-            let plan = recording.plan.of_label(&variant.label);
+            let plan = recording.plan_of(&variant.label);
             write_repetition(repetition, &plan.keys, &prefix, out)?;
         }
     }

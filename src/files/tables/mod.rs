@@ -92,7 +92,7 @@ fn write_survival(
     folder: &Path,
     progress: &mut dyn FnMut(f64),
 ) -> Result<Option<PathBuf>, WriteError> {
-    let form = recording.plan.survival_csv;
+    let form = recording.first_plan().survival_csv;
     let written = form.file_name().map(|name| {
         write_file(&folder.join(name), |out| match form {
             SurvivalCsv::Gzip => {

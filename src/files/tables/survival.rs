@@ -30,7 +30,10 @@ pub(crate) fn write(
     let out = &mut BufWriter::with_capacity(1 << 16, out);
     let repetitions = recording.repetitions();
     let tables = repetitions.filter(|one| one.survival.is_some()).count();
-    let (rows, mut written) = (tables as f64 * recording.plan.keys.count as f64, 0_u64);
+    let (rows, mut written) = (
+        tables as f64 * recording.first_plan().keys.count as f64,
+        0_u64,
+    );
     let mut count_row = || {
         written += 1;
         if written.is_multiple_of(PROGRESS_ROWS) {
@@ -42,7 +45,7 @@ pub(crate) fn write(
         for (number, repetition) in variant.repetitions.iter().enumerate() {
             if let Some(survival) = &repetition.survival {
                 let prefix = format!("{},{}", field(&variant.label), number + 1);
-                let plan = recording.plan.of_label(&variant.label);
+                let plan = recording.plan_of(&variant.label);
                 write_repetition(
                     plan,
                     (survival, repetition.fates.as_deref()),

@@ -278,9 +278,10 @@ mod tests {
                 "keys: 2M\nphases: [ mix: {{ count: 1, operations: {{ one: {{ send: '{command}' }} }} }} ]"
             );
             let plan = cachebench_workload::parse(&yaml).unwrap();
-            let load = plan.loads().next().unwrap();
-            let mut source = PhaseTraffic::of(&plan, load, 0, 0, 1).source(0);
-            let mut slots = KeySlots::new(&map, &load.operations, plan.keys.count, &mut source);
+            let load = plan.first().loads().next().unwrap();
+            let mut source = PhaseTraffic::of(plan.first(), load, 0, 0, 1).source(0);
+            let mut slots =
+                KeySlots::new(&map, &load.operations, plan.first().keys.count, &mut source);
             assert_eq!(slots.are_complete, is_complete, "{command}");
             for first in [
                 3, 77, 3, 999, 1000, 1001, 9_999, 10_000, 123_456, 123_007, 1_999_999,

@@ -19,7 +19,7 @@ impl Plan {
     /// Has the passwords of the plan masked in all messages from now on.
     pub fn remember_passwords(&self) {
         self.spawn_command.remember_passwords();
-        for Directive { name, value } in self.all_directives() {
+        for Directive { name, value } in &self.directives {
             mask::remember_in_directive(name, value);
         }
         if let Target::Endpoint(endpoint) = &self.target {
@@ -80,11 +80,12 @@ pub(super) fn mask_application(application: &mut Option<Box<Application>>) {
     }
 }
 
-/// The password of the server itself stays, because it is never serialized.
 pub(super) fn mask_target(target: &mut Target) {
-    if let Target::Endpoint(endpoint) = target
-        && let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers
-    {
+    let Target::Endpoint(endpoint) = target else {
+        return;
+    };
+    endpoint.password.clear();
+    if let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers {
         sentinels.password.clear();
         sentinels.password_env.clear();
     }

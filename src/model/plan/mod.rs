@@ -1,12 +1,11 @@
-//! The plan of a run: a workload with all defaults filled in, all names resolved and all quantities converted.
+//! The plan of a variant: a workload with all defaults filled in, all names resolved and all quantities converted.
 //!
-//! The load generator, the targets and the reports all work from a [`Plan`], and recordings contain it.
+//! The load generator, the targets and the reports all work from a [`Plan`]. An [`Experiment`] has those of all variants.
 
 mod application;
 pub mod clean_up;
 mod client;
 mod cluster_event;
-pub mod compared;
 mod comparison;
 mod cycle;
 mod defaults;
@@ -14,6 +13,7 @@ mod deployment;
 mod deployment_url;
 pub mod elements;
 mod existing_keys;
+pub mod experiment;
 pub mod following;
 mod key_traffic;
 pub(crate) mod keys;
@@ -65,6 +65,7 @@ pub use deployment::{
 };
 pub use deployment_url::{ADDRESSES_MAX, Listed, host_with_port};
 pub use existing_keys::{ExistingKeys, KeySearch};
+pub use experiment::{ComparedValue, Dimension, Experiment, Variant};
 pub use key_traffic::{
     KeyClass, KeyFill, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
 };
@@ -130,22 +131,6 @@ impl Plan {
 
     pub fn loads_mut(&mut self) -> impl Iterator<Item = &mut Load> {
         self.phases.iter_mut().filter_map(Phase::load_mut)
-    }
-
-    /// The labels of the variants.
-    pub fn variant_labels(&self) -> Vec<&str> {
-        let variants = self.variants.iter();
-        variants.map(|variant| variant.label.as_str()).collect()
-    }
-
-    /// The directives that the variants set for themselves.
-    pub fn compared_directives(&self) -> impl Iterator<Item = &Directive> + Clone {
-        self.variants.iter().flat_map(|variant| &variant.directives)
-    }
-
-    /// The directives of all variants, followed by the common ones.
-    pub fn all_directives(&self) -> impl Iterator<Item = &Directive> + Clone {
-        self.compared_directives().chain(&self.directives)
     }
 
     pub fn key_fill(&self, index: usize) -> Option<&KeyFill> {
@@ -297,47 +282,25 @@ impl Plan {
     /// Whether the run changes the configuration of the server.
     #[must_use]
     pub fn sets_directives(&self) -> bool {
-        self.capacity != Capacity::AsConfigured || self.all_directives().next().is_some()
+        self.capacity != Capacity::AsConfigured || !self.directives.is_empty()
     }
 
-    /// The target of a variant, which may have its own number of masters and replicas.
+    /// The servers that have the keys. An application can need more or fewer than the `target` has.
     #[must_use]
-    pub fn target_of(&self, variant: Option<&Variant>) -> Target {
-        let mut target = self.target.clone();
-        if let Some(application) = self.application_of(variant) {
-            target = application.cache_target(target);
+    pub fn cache_target(&self) -> Target {
+        match &self.application {
+            Some(application) => application.cache_target(self.target.clone()),
+            None => self.target.clone(),
         }
-        match (target.cluster_size(), variant) {
-            (Some((masters, replicas)), Some(variant)) => target.into_cluster(
-                variant.masters.unwrap_or(masters),
-                variant.replicas.unwrap_or(replicas),
-            ),
-            _ => target,
-        }
-    }
-
-    /// The clients that send the requests in a variant.
-    #[must_use]
-    pub fn client_of<'a>(&'a self, variant: &'a Variant) -> &'a Client {
-        variant.client.as_ref().unwrap_or(&self.client)
-    }
-
-    /// The application in a variant. It is none if the requests go to the cache itself.
-    #[must_use]
-    pub fn application_of<'a>(&'a self, variant: Option<&'a Variant>) -> Option<&'a Application> {
-        let own = variant.and_then(|variant| variant.application.as_deref());
-        own.or(self.application.as_deref())
     }
 
     /// The maximum number of connections that are open at the same time. Subscribers count, and so do all phases that
     /// run in parallel.
     #[must_use]
     pub fn max_clients(&self) -> u64 {
-        let variants = self.variants.iter();
-        let applications = variants.filter_map(|variant| self.application_of(Some(variant)));
-        if let Some(servers) = applications.map(|one| one.servers).max() {
+        if let Some(application) = &self.application {
             // Each application server has one connection to a cache server, and briefly a second one after a restart.
-            return 2 * u64::from(servers);
+            return 2 * u64::from(application.servers);
         }
         let (mut now, mut most) = (0, 0);
         for phase in &self.phases {
@@ -422,39 +385,14 @@ pub struct Group {
     pub keys: Range<u64>,
 }
 
-/// One combination of the values in the `compare` matrix.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Cell")]
-pub struct Variant {
-    /// The compared values, joined by ` / `. A value that means nothing alone, such as `10`, follows the name of its
-    /// directive. The label is `run` if nothing is compared.
-    pub label: String,
-    /// The server directives of this variant. They override those of the plan.
-    pub directives: Vec<Directive>,
-    /// The number of masters in this variant of a cluster that cachebench starts. It is absent unless `compare` contains
-    /// `masters`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub masters: Option<u32>,
-    /// The number of replicas per master in this variant of such a cluster. It is absent unless `compare`
-    /// contains `replicas`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replicas: Option<u32>,
-    /// The clients in this variant. It is absent unless `compare` contains `client`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client: Option<Client>,
-    /// The application in this variant. It is absent unless `compare` contains settings of the application.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub application: Option<Box<Application>>,
-}
-
 /// A condition that the results must meet, such as `mix.hit_ratio > 90%`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Expectation {
     /// The condition as the user wrote it.
     pub text: String,
-    /// The variants that must meet the condition, as indices into [`Plan::variants`].
-    #[serde(rename = "cells")]
-    pub variants: Vec<usize>,
+    /// Whether this variant need not meet it, because it names others.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_for_other_variants: bool,
     /// Such as `mix.hit_ratio` and `90%`.
     pub sides: [Side; 2],
     /// The operator between the two sides of the condition, such as `<`.

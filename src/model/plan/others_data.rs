@@ -15,7 +15,7 @@ impl Plan {
     pub fn may_read_others_data(&self) -> bool {
         let options = self.spawn_command.args.iter();
         let options = options.map(|word| word.trim_start_matches('-'));
-        let directives = self.all_directives().map(|one| one.name.as_str());
+        let directives = self.directives.iter().map(|one| one.name.as_str());
         let starts_with_data = directives
             .chain(options)
             .any(|name| DATA_SOURCES.contains(&name));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::metric::Topic;
 use super::{
-    Capacity, ClockKind, Deployment, Plan, Resize, Servers, Side, Target, Timeouts, Variant,
+    Capacity, ClockKind, Deployment, Plan, Resize, Servers, Side, Target, Timeouts,
     memcached_options,
 };
 use cachebench_support::words::counted;
@@ -45,7 +45,7 @@ impl Plan {
         } else {
             spaces.any(|space| space.spelt.has_common_hash_tag())
         };
-        has_tag && self.has_hash_slots() && self.masters_of(None) > 1
+        has_tag && self.has_hash_slots() && self.masters() > 1
     }
 
     /// Whether the phase with this index has events, or Sentinels or an external cluster may fail over in it.
@@ -129,9 +129,9 @@ impl Plan {
             .max(1) as u64
     }
 
-    /// The number of servers that divide the keys of a variant at the start, as far as the plan knows them.
-    pub fn masters_of(&self, variant: Option<&Variant>) -> u64 {
-        let size = self.target_of(variant).cluster_size();
+    /// The number of servers that divide the keys at the start, as far as the plan knows them.
+    pub fn masters(&self) -> u64 {
+        let size = self.cache_target().cluster_size();
         size.map_or_else(|| self.shards_at_start(), |(masters, _)| masters.into())
     }
 
@@ -157,7 +157,6 @@ impl Plan {
         Self {
             target,
             servers: Servers::Plain,
-            compared: None,
             events: Vec::new(),
             capacity: match self.capacity {
                 Capacity::AsConfigured => Capacity::AsConfigured,

@@ -1,7 +1,6 @@
 //! All settings of a plan, and the code that must decide on each of them. That code names every field, so a new one does not compile
 //! until it is decided here. Recordings store the plan as it is declared, so a new field needs `#[serde(default)]`.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,17 +10,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::clean_up::CleanUp;
-use super::compared::Compared;
 use super::masked::{hide_scripts, mask_application, mask_directives, mask_target};
 use super::metric::{AnyMetric, FigureKind};
 use super::outside_files::OutsideFile;
 use super::{
     Application, Capacity, Client, ClockKind, Directive, Event, ExistingKeys, Expectation,
     KeySpace, KeyTraffic, Phase, Scaling, Servers, SpawnCommand, Survival, SurvivalCsv, Target,
-    Threads, Timeouts, ValueOptions, Values, Variant, is_default,
+    Threads, Timeouts, ValueOptions, Values, is_default,
 };
 
-/// Everything that a run needs to know about its workload.
+/// All settings of one variant of a workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Plan {
     /// The short name of the workload, which appears in file names and titles.
@@ -53,7 +51,7 @@ pub struct Plan {
     /// itself.
     #[serde(default, skip_serializing_if = "is_default")]
     pub application: Option<Box<Application>>,
-    /// The server directives that apply to all variants. A variant can override them.
+    /// The server directives.
     pub directives: Vec<Directive>,
     /// The memory limit of the server.
     pub capacity: Capacity,
@@ -80,12 +78,9 @@ pub struct Plan {
     /// Who has decided on `survival`, and whether the fates of keys are wanted.
     #[serde(default, skip_serializing_if = "is_default")]
     pub following: super::following::Following,
-    /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
-    #[serde(rename = "cells")]
-    pub variants: Vec<Variant>,
     /// The number of repetitions of each variant. Repetitions of different variants alternate.
     pub repeat: u32,
-    /// The conditions that the results of the run must meet.
+    /// The conditions that the results must meet. All variants have all of them, so that they measure the same.
     pub expect: Vec<Expectation>,
     /// The conditions that end the run at once, as the workload has them.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -155,15 +150,6 @@ pub struct Plan {
     /// The metrics that the workload names as its answer, each with its name as written. The first one decides.
     #[serde(default, skip_serializing_if = "is_default")]
     pub answer: Vec<(String, AnyMetric)>,
-    /// It is none unless `compare` varies the load or the target. The other fields are then those of the first variant, and
-    /// [`Self::change_all`] changes a setting for all.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        with = "super::compared::shared"
-    )]
-    #[schemars(with = "Option<Compared>")]
-    pub compared: Option<Arc<Compared>>,
     /// Warnings about single settings that have no effect, one sentence each.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ignored_settings: Vec<String>,
@@ -173,9 +159,6 @@ pub struct Plan {
     /// What a stored plan says about settings that this version cannot read.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unknown_settings: Vec<String>,
-    /// For the variants of an early recording that have other labels in later releases, those labels by their own ones.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub later_labels: BTreeMap<String, String>,
 }
 
 /// What has set `nominal_rate`, the number of requests after which the virtual clock advances by one second.
@@ -211,9 +194,9 @@ impl Plan {
         let Self {
             timeouts, threads, application, capacity, keys, values, settle, phases, events,
             key_traffic, existing_keys, value_options, unknown_settings,
-            // Differences in these are of other kinds, and each variant is compared by its own plan.
+            // Differences in these are of other kinds.
             seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
-            variants: _, compared: _, spawn_command: _, spawns_with_password: _,
+            spawn_command: _, spawns_with_password: _,
             // Their effect is in the keys and the phases.
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _, outside_files: _, has_early_elements: _,
             // Only what the workload has written counts.
@@ -221,7 +204,7 @@ impl Plan {
             // These change no request of a phase.
             name: _, question: _, labels: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
-            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _, later_labels: _,
+            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
         } = self;
         let mut value_options = value_options.clone();
         // The hash of a file stands for it, wherever it is.
@@ -278,19 +261,21 @@ impl Plan {
         #[rustfmt::skip]
         let Self {
             target, threads, phases, value_options,
-            // Each machine may reach another server first, or find other keys. Each variant is compared by its own plan.
-            is_on_replica, found_keys, compared, outside_files,
+            // Each machine may reach another server first, or find other keys.
+            is_on_replica, found_keys, outside_files,
             name: _, question: _, labels: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
-            capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, variants: _,
+            capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _,
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawn_command: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
-            ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _, later_labels: _,
+            ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
         *target = Target::Embedded {
             clock: ClockKind::Real,
         };
-        (*threads, *is_on_replica, *found_keys, *compared) = (Threads::Auto, false, None, None);
+        *threads = Threads::Auto;
+        *is_on_replica = false;
+        *found_keys = None;
         outside_files.clear();
         phases.iter_mut().for_each(Phase::forget_machine);
         let hashed = value_options
@@ -301,48 +286,25 @@ impl Plan {
         self
     }
 
-    /// The plan as it is shown and stored. It can no longer be run.
-    #[must_use]
-    pub fn masked(mut self) -> Self {
+    /// Makes it the plan that is shown and stored, which can no longer be run.
+    pub fn mask(&mut self) {
         #[rustfmt::skip]
         let Self {
-            target, application, directives, phases, variants, found_keys, compared, outside_files, spawn_command,
+            target, application, directives, phases, found_keys, outside_files, spawn_command,
             // These hold no password, and no name of a user's key.
             name: _, question: _, labels: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
             capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, repeat: _, expect: _, stop_if: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
-            answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _, later_labels: _,
-        } = &mut self;
+            answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
+        } = self;
         mask_target(target);
         spawn_command.mask();
         mask_directives(directives);
         mask_application(application);
-        for Variant {
-            directives,
-            application,
-            label: _,
-            masters: _,
-            replicas: _,
-            client: _,
-        } in variants
-        {
-            mask_directives(directives);
-            mask_application(application);
-        }
         phases.iter_mut().for_each(Phase::mask);
         hide_scripts(&std::mem::take(outside_files), phases);
         *found_keys = None;
-        for own in compared
-            .iter_mut()
-            .flat_map(|one| &mut Arc::make_mut(one).plans)
-        {
-            *own = own.clone().masked();
-            if let Target::Endpoint(endpoint) = &mut own.target {
-                endpoint.password.clear();
-            }
-        }
-        self
     }
 }

@@ -1,12 +1,18 @@
 //! Decides whether other repetitions may run during the `settle` of one.
 
-use super::{Directive, Load, Operation, Plan, Target};
+use super::{Directive, Experiment, Load, Operation, Plan, Target};
 use crate::command_table::{Command, Flag};
+
+impl Experiment {
+    pub fn may_stagger(&self) -> bool {
+        !self.compares_loads() && self.plans().all(Plan::may_wait)
+    }
+}
 
 impl Plan {
     /// Whether a waiting server has nothing to do, and no key of it expires if a phase begins late.
-    pub fn may_stagger(&self) -> bool {
-        let mut directives = self.all_directives();
+    fn may_wait(&self) -> bool {
+        let mut directives = self.directives.iter();
         let is_lasting = |load: &Load| {
             load.recorded.is_none()
                 && load.options.space_ttls.is_empty()
@@ -15,12 +21,11 @@ impl Plan {
         let has_pauses = !self.settle.is_zero()
             && self.phases.len() > 1
             && !self.phases.iter().any(|one| one.beside);
-        let is_alone = !self.has_own_plans() && self.application.is_none();
         // memcached moves items between its lists in the background.
         matches!(self.target, Target::Spawn { .. })
             && !self.is_on_memcached()
             && has_pauses
-            && is_alone
+            && self.application.is_none()
             && directives.all(|directive| Directive::steers_eviction(&directive.name))
             && self.loads().all(is_lasting)
     }

@@ -80,7 +80,7 @@ fn make_lru_flood() -> Recording {
         ),
         verdict("flood.errors == 0", "noeviction", 3997.0, 0.0, false),
     ];
-    recording(flood_plan(&variants), variants, expectations)
+    recording(flood_plan(), variants, expectations)
 }
 
 /// Returns a run of the workload `zipf_read`, with one variant, no survival data and a long timeline.
@@ -115,7 +115,7 @@ pub fn zipf_read() -> Recording {
         directives: Vec::new(),
         repetitions: vec![repetition],
     }];
-    let mut plan = flood_plan(&variants);
+    let mut plan = flood_plan();
     "zipf_read".clone_into(&mut plan.name);
     "How much of steady traffic does the cache answer?".clone_into(&mut plan.question);
     plan.survival = Survival {
@@ -152,7 +152,9 @@ pub fn shop() -> Recording {
         },
         events: Vec::new(),
     };
-    recording.plan.application = Some(Box::new(application));
+    for own in recording.experiment.plans_mut() {
+        own.application = Some(Box::new(application.clone()));
+    }
     let mut variant = recording.variants.remove(0);
     for (label, hits) in [("none", 0), ("global", 1_350_000)] {
         label.clone_into(&mut variant.label);
@@ -230,14 +232,22 @@ fn application_record(phase: &PhaseRecord) -> ApplicationRecord {
 /// Returns a run on a cluster of three masters. One of them is killed and restarted, and its replica takes over.
 pub fn failover() -> Recording {
     let mut recording = zipf_read();
-    "cluster_failover".clone_into(&mut recording.plan.name);
-    "What do clients see when a master dies?".clone_into(&mut recording.plan.question);
-    recording.plan.target = Target::EmbeddedCluster {
-        masters: 3,
-        replicas: 1,
-    };
+    for own in recording.experiment.plans_mut() {
+        "cluster_failover".clone_into(&mut own.name);
+    }
+    for own in recording.experiment.plans_mut() {
+        "What do clients see when a master dies?".clone_into(&mut own.question);
+    }
+    for own in recording.experiment.plans_mut() {
+        own.target = Target::EmbeddedCluster {
+            masters: 3,
+            replicas: 1,
+        };
+    }
     recording.expectations.clear();
-    recording.plan.expect.clear();
+    for own in recording.experiment.plans_mut() {
+        own.expect.clear();
+    }
     let repetition = &mut recording.variants[0].repetitions[0];
     let event = |at_s, what: &str, ended_s| EventRecord {
         at_s,
@@ -371,20 +381,24 @@ pub fn ramp() -> Recording {
         to: 100_000.0,
         length: Duration::from_secs(30),
     };
-    recording.plan.phases = vec![Phase {
-        is_named_flood: false,
-        is_warm_up: false,
-        lasts_until_steady: false,
-        search: None,
-        name: "mix".to_owned(),
-        beside: false,
-        action: Action::Load(Load {
-            until: PhaseEnd::Elapsed(stretch.length),
-            pace: Rate::Profile(vec![stretch]),
-            ..Load::of(vec![Operation::get()], 0..9)
-        }),
-    }];
-    "ramp".clone_into(&mut recording.plan.name);
+    for own in recording.experiment.plans_mut() {
+        own.phases = vec![Phase {
+            is_named_flood: false,
+            is_warm_up: false,
+            lasts_until_steady: false,
+            search: None,
+            name: "mix".to_owned(),
+            beside: false,
+            action: Action::Load(Load {
+                until: PhaseEnd::Elapsed(stretch.length),
+                pace: Rate::Profile(vec![stretch]),
+                ..Load::of(vec![Operation::get()], 0..9)
+            }),
+        }];
+    }
+    for own in recording.experiment.plans_mut() {
+        "ramp".clone_into(&mut own.name);
+    }
     for interval in &mut recording.variants[0].repetitions[0].timeline {
         let late = (interval.at_s - 17.0).max(0.0);
         interval.p99_s += 0.1 * late;
@@ -400,7 +414,7 @@ pub fn nothing() -> Recording {
         directives: Vec::new(),
         repetitions: Vec::new(),
     }];
-    let mut recording = recording(flood_plan(&variants), variants, Vec::new());
+    let mut recording = recording(flood_plan(), variants, Vec::new());
     recording.outcome = Outcome::Interrupted;
     recording
 }
@@ -409,8 +423,12 @@ pub fn nothing() -> Recording {
 pub fn hostile() -> Recording {
     const NAME: &str = "<script>alert(\"1\")</script>&amp;,'\n]]> -->";
     let mut recording = lru_flood();
-    recording.plan.name = NAME.repeat(3);
-    recording.plan.question = NAME.repeat(30);
+    for own in recording.experiment.plans_mut() {
+        own.name = NAME.repeat(3);
+    }
+    for own in recording.experiment.plans_mut() {
+        own.question = NAME.repeat(30);
+    }
     recording.warnings.push(NAME.to_owned().into());
     recording.server.name = NAME.to_owned();
     recording.command.push(NAME.to_owned());
@@ -421,8 +439,10 @@ pub fn hostile() -> Recording {
         verdict.text = NAME.to_owned();
         verdict.variant = NAME.to_owned();
     }
-    for group in &mut recording.plan.survival.groups {
-        group.name = NAME.to_owned();
+    for own in recording.experiment.plans_mut() {
+        for group in &mut own.survival.groups {
+            group.name = NAME.to_owned();
+        }
     }
     for repetition in recording
         .variants
@@ -437,6 +457,18 @@ pub fn hostile() -> Recording {
 }
 
 fn recording(plan: Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict>) -> Recording {
+    let planned = variants.iter().enumerate().map(|(index, record)| {
+        let mut plan = plan.clone();
+        for expectation in &mut plan.expect {
+            expectation.is_for_other_variants = index > 0;
+        }
+        Variant {
+            label: record.label.clone(),
+            values: Vec::new(),
+            directives: Vec::new(),
+            plan,
+        }
+    });
     Recording {
         schema: SCHEMA.to_owned(),
         cachebench: "0.1.0".to_owned(),
@@ -451,7 +483,7 @@ fn recording(plan: Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict
         .map(str::to_owned)
         .to_vec(),
         outcome: Outcome::Complete,
-        plan,
+        experiment: Experiment::new(planned.collect()),
         server: Server {
             target: "embedded".to_owned(),
             name: "cachebench".to_owned(),
@@ -484,7 +516,7 @@ fn template(before: &str) -> Template {
     }
 }
 
-fn flood_plan(variants: &[VariantRecord]) -> Plan {
+fn flood_plan() -> Plan {
     Plan {
         following: Default::default(),
         stop_if: Vec::new(),
@@ -513,13 +545,6 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         read_back: false,
         phases: Vec::new(),
         survival: flood_survival(),
-        variants: variants
-            .iter()
-            .map(|variant| Variant {
-                label: variant.label.clone(),
-                ..Variant::default()
-            })
-            .collect(),
         repeat: 3,
         expect: flood_expectations(),
         rate_source: RateSource::Assumed,
@@ -543,13 +568,11 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         found_keys: None,
         outside_files: Vec::new(),
         has_early_elements: false,
-        compared: None,
         answer: Vec::new(),
         labels: crate::plan::Labels::default(),
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
         unknown_settings: Vec::new(),
-        later_labels: Default::default(),
     }
 }
 
@@ -594,7 +617,7 @@ fn flood_expectations() -> Vec<Expectation> {
 fn expectation(text: &str, left: AnyMetric, comparison: Comparison, right: Side) -> Expectation {
     Expectation {
         text: text.to_owned(),
-        variants: vec![0],
+        is_for_other_variants: false,
         sides: [Side::Metric(left), right],
         comparison,
     }

@@ -24,12 +24,12 @@ impl Recording {
     pub fn without_passwords(mut self) -> Self {
         #[rustfmt::skip]
         let Self {
-            plan, command, merged, variants,
+            experiment, command, merged, variants,
             // `change_servers` and `messages` have these.
             server: _, servers: _, outcome: _, warnings: _,
             schema: _, cachebench: _, started_at: _, machine: _, parts: _, expectations: _, seed_variation: _,
         } = &mut self;
-        *plan = plan.clone().masked();
+        *experiment = experiment.clone().masked();
         let merged = merged.iter_mut().map(|one| &mut one.command);
         for command in merged.chain([command]) {
             *command = mask::arguments(command);

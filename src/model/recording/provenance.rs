@@ -59,7 +59,7 @@ impl Provenance {
         let server = &recording.server;
         let stood_still = server.target == Target::EMBEDDED
             && server.clock == ClockKind::Virtual.name()
-            && recording.plan.nominal_rate.is_none();
+            && recording.first_plan().nominal_rate.is_none();
         self.behaviour.unwrap_or(if stood_still { 1 } else { 2 })
     }
 

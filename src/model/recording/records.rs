@@ -1,4 +1,4 @@
-//! The data model of recordings, schema `cachebench.recording/2`. Times are in seconds and sizes in bytes, unless a
+//! The data model of recordings, schema `cachebench.recording/3`. Times are in seconds and sizes in bytes, unless a
 //! name says otherwise.
 
 use std::collections::BTreeMap;
@@ -16,15 +16,15 @@ use super::stalls::Stalls;
 use super::warm_start::WarmStart;
 use super::warning::Warning;
 pub use crate::plan::metric::FigureKind;
-use crate::plan::{Directive, KeySpace, Plan};
+use crate::plan::{Directive, Experiment, KeySpace, Plan};
 
 /// The schema version that this program writes.
-pub const SCHEMA: &str = "cachebench.recording/2";
+pub const SCHEMA: &str = "cachebench.recording/3";
 
 /// The results of a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Recording {
-    /// The version of the data model: `cachebench.recording/2`.
+    /// The version of the data model: `cachebench.recording/3`.
     pub schema: String,
     /// The version of cachebench that wrote the recording.
     pub cachebench: String,
@@ -35,7 +35,8 @@ pub struct Recording {
     /// How the run ended.
     pub outcome: Outcome,
     /// The workload, including all default values.
-    pub plan: Plan,
+    #[serde(rename = "plan")]
+    pub experiment: Experiment,
     /// The server under test, or the first of several.
     pub server: Server,
     /// The server of each compared target; `None` for one that the run has not reached. Empty if the run compares no targets.
@@ -287,6 +288,17 @@ pub struct LostKey {
 }
 
 impl Recording {
+    /// See [`Experiment::first`].
+    pub fn first_plan(&self) -> &Plan {
+        self.experiment.first()
+    }
+
+    /// The plan of the variant with this label.
+    pub fn plan_of(&self, label: &str) -> &Plan {
+        self.experiment
+            .plan(self.experiment.index_of(label).unwrap_or(0))
+    }
+
     /// The repetitions of all variants.
     pub fn repetitions(&self) -> impl Iterator<Item = &Repetition> + Clone {
         self.variants.iter().flat_map(|one| &one.repetitions)
@@ -326,7 +338,7 @@ impl Recording {
         self.is_bench()
             && self.variants.len() == 1
             && self
-                .plan
+                .first_plan()
                 .phases
                 .last()
                 .is_some_and(|phase| phase.name == "mix")
@@ -334,7 +346,7 @@ impl Recording {
 
     /// Whether more than the first fill of the cache was sent in batches.
     pub fn is_batched(&self) -> bool {
-        let fill = self.plan.first_fill().map(|phase| &phase.name);
+        let fill = self.first_plan().first_fill().map(|phase| &phase.name);
         self.any_phase(|phase| phase.batched && Some(&phase.name) != fill)
     }
 
@@ -350,7 +362,7 @@ impl Recording {
 
     pub fn commands_not_read_back(&self) -> Vec<String> {
         let has_journal = self.repetitions().any(|one| one.journal.is_some());
-        self.plan.commands_not_read_back(has_journal)
+        self.first_plan().commands_not_read_back(has_journal)
     }
 }
 

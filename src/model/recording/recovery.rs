@@ -226,8 +226,10 @@ impl Recording {
                         outage: outage.clone(),
                         phase,
                         requests: episode.requests(|_| true),
-                        ends_with_timeout: outage
-                            .ends_with_timeout(self.plan.timeouts.request, &repetition.phases),
+                        ends_with_timeout: outage.ends_with_timeout(
+                            self.first_plan().timeouts.request,
+                            &repetition.phases,
+                        ),
                     });
                 }
             }
@@ -239,7 +241,7 @@ impl Recording {
     pub(super) fn outage_warnings(&self) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for variant in &self.variants {
-            let plan = self.plan.of_label(&variant.label);
+            let plan = self.plan_of(&variant.label);
             let outages = self.unexplained_outages(variant);
             for (index, phase) in plan.phases.iter().enumerate() {
                 if !plan.target.is_external() && !plan.may_have_events_in(index) {

@@ -1,9 +1,7 @@
 //! The servers of a run that compares targets.
 
-use std::borrow::Cow;
-
 use super::records::{Recording, Server};
-use crate::plan::compared::Dimension;
+use crate::plan::Dimension;
 use cachebench_support::lists::distinct;
 
 impl Recording {
@@ -15,11 +13,8 @@ impl Recording {
 
     /// The servers that were measured, each with its label in `compare`. Empty if the run compares no targets.
     pub fn compared_servers(&self) -> Vec<(String, Server)> {
-        let dimensions = self.plan.matrix().dimensions.iter();
-        let labels = dimensions
-            .filter(|one| one.name == Dimension::TARGET)
-            .flat_map(|one| one.labels.iter().cloned());
-        let servers = labels.zip(self.servers.iter().cloned());
+        let labels = self.experiment.dimension(Dimension::TARGET).labels;
+        let servers = labels.into_iter().zip(self.servers.iter().cloned());
         servers
             .filter_map(|(label, server)| Some((label, server?)))
             .collect()
@@ -37,35 +32,24 @@ impl Recording {
     /// The server of the variant with this label.
     pub fn server_of(&self, label: &str) -> &Server {
         let own = || {
-            let variant = self
-                .plan
-                .variants
-                .iter()
-                .position(|one| one.label == label)?;
-            let target = self.plan.matrix().value(variant, Dimension::TARGET)?;
+            let variant = self.experiment.index_of(label)?;
+            let target = self.experiment.value(variant, Dimension::TARGET)?;
             self.servers.get(target)?.as_ref()
         };
         own().unwrap_or(&self.server)
     }
 
-    /// A recording without results whose plan and server are those of the variant with this index. If all variants have the same, it
-    /// is this recording.
-    pub fn setup_of(&self, variant: usize) -> Cow<'_, Self> {
-        let Some(record) = self
-            .variants
-            .get(variant)
-            .filter(|_| self.plan.has_own_plans())
-        else {
-            return Cow::Borrowed(self);
-        };
-        Cow::Owned(Self {
+    /// A recording without results that has only the variant with this index, and its server.
+    pub fn setup_of(&self, variant: usize) -> Self {
+        let experiment = self.experiment.only_variant(variant);
+        Self {
             schema: self.schema.clone(),
             cachebench: self.cachebench.clone(),
             started_at: self.started_at.clone(),
             command: self.command.clone(),
             outcome: self.outcome.clone(),
-            plan: self.plan.of_label(&record.label).clone(),
-            server: self.server_of(&record.label).clone(),
+            server: self.server_of(&experiment.variants[0].label).clone(),
+            experiment,
             servers: Vec::new(),
             machine: self.machine.clone(),
             parts: self.parts.clone(),
@@ -74,6 +58,6 @@ impl Recording {
             expectations: Vec::new(),
             warnings: Vec::new(),
             seed_variation: Vec::new(),
-        })
+        }
     }
 }

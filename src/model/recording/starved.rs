@@ -141,7 +141,7 @@ impl Recording {
         let phases = phase
             .map_or(Scope::ALL, Scope::phase)
             .phases(&variant.repetitions);
-        let is_local = self.plan.of_label(&variant.label).target.is_local();
+        let is_local = self.plan_of(&variant.label).target.is_local();
         phases
             .filter_map(|one| self.starved_in(one, is_local))
             .reduce(f64::max)
@@ -163,7 +163,7 @@ impl Recording {
             .server_cpu_s
             .filter(|_| is_local && !phase.shared_core);
         let database = self
-            .plan
+            .first_plan()
             .application
             .as_ref()
             .map(|one| &one.origin.database);
@@ -186,7 +186,7 @@ impl Recording {
 
     /// The delays that other programs have caused in a phase. Without a lateness, their effect is too vague to count unless it was starved.
     fn delays<'a>(&self, variant: &'a VariantRecord, name: &str) -> Vec<Delay<'a>> {
-        let is_local = self.plan.of_label(&variant.label).target.is_local();
+        let is_local = self.plan_of(&variant.label).target.is_local();
         let phases = variant.phases();
         let delays = phases.filter(|one| one.name == name).filter_map(|phase| {
             let waited_s = phase.client_delayed_s / phase.client_threads.max(1) as f64;
@@ -206,7 +206,7 @@ impl Recording {
     }
 
     fn explained_unanswered(&self, delays: &[Delay<'_>]) -> u64 {
-        let timeout_s = self.plan.timeouts.request.as_secs_f64();
+        let timeout_s = self.first_plan().timeouts.request.as_secs_f64();
         delays
             .iter()
             .map(|one| one.explained_unanswered(timeout_s))
@@ -244,7 +244,7 @@ impl Recording {
     pub fn excuse(&self, verdict: &Verdict) -> Option<Excuse> {
         (!verdict.held).then_some(())?;
         let expectation = self
-            .plan
+            .first_plan()
             .expect
             .iter()
             .find(|one| one.text == verdict.text)?;
@@ -281,11 +281,11 @@ impl Recording {
         wants_less: bool,
     ) -> Option<Excuse> {
         use PhaseMeasure as Of;
-        let Selector::Requests(scope, measure) = Selector::of(&self.plan, metric)? else {
+        let Selector::Requests(scope, measure) = Selector::of(self.first_plan(), metric)? else {
             return None;
         };
         let definition = measure.definition();
-        let phase = self.plan.phases.get(metric.phase()?)?;
+        let phase = self.first_plan().phases.get(metric.phase()?)?;
         (wants_less == (definition.better == Better::Lower)).then_some(())?;
         if measure == Of::HighestRate {
             return Found::excuse(variant, &phase.name, limit);
@@ -410,7 +410,11 @@ mod tests {
     fn a_database_that_is_slowed_down_itself_does_not_explain_the_waiting() {
         let mut recording = crate::recording::fixture::shop();
         recording.machine.cores = 1;
-        let application = recording.plan.application.as_mut().unwrap();
+        let application = recording.experiment.variants[0]
+            .plan
+            .application
+            .as_mut()
+            .unwrap();
         application.origin.database = Database::Embedded {
             page_time: std::time::Duration::from_millis(4),
         };

@@ -51,8 +51,8 @@ impl Recording {
             if !had_concerns && sum.concerns == [Concern::everywhere(&EVERYTHING)] {
                 sum.concerns.clear();
             }
-            let has_repetitions =
-                self.plan.repeat > 1 && sum.places.iter().any(|one| !one.repetitions.is_empty());
+            let has_repetitions = self.first_plan().repeat > 1
+                && sum.places.iter().any(|one| !one.repetitions.is_empty());
             if sum.places.len() > 1 || has_repetitions {
                 let example = if sum.is_example {
                     "; in the first case"
@@ -72,11 +72,13 @@ impl Recording {
         let (mut warning, mut most) = (Warning::new(Kind::BusyMachine, String::new()), 0.0_f64);
         let mut competitor = Competitor::OtherPrograms;
         for variant in &self.variants {
-            let is_local = self.plan.of_label(&variant.label).target.is_local();
+            let is_local = self.plan_of(&variant.label).target.is_local();
             let repetitions = variant.repetitions.iter().enumerate();
             let phases = repetitions
                 .flat_map(|(number, one)| one.phases.iter().map(move |phase| (number, phase)));
-            for (number, phase) in phases.filter(|(_, phase)| !self.plan.is_warm_up(&phase.name)) {
+            for (number, phase) in
+                phases.filter(|(_, phase)| !self.first_plan().is_warm_up(&phase.name))
+            {
                 let Some(share) = self.starved_in(phase, is_local) else {
                     continue;
                 };

@@ -110,15 +110,11 @@ pub(crate) fn convert(
             simulator: Rc::new(simulator),
             obstacle: streams.obstacle,
         });
-    } else if plan
-        .variants
-        .iter()
-        .any(|variant| parameters(plan, variant) != Default::default())
-    {
+    } else if parameters(plan) != Default::default() {
         notes.push(USUAL_PARAMETERS.to_owned());
     }
-    let masters = plan.masters_of(None);
-    let empty_bytes = cachebench_simulator::final_empty_bytes(plan, None, server.memory());
+    let masters = plan.masters();
+    let empty_bytes = cachebench_simulator::final_empty_bytes(plan, server.memory());
     let mut stored = streams.all.iter().filter(|stream| stream.store().is_some());
     Some(Converted {
         workload: Described {

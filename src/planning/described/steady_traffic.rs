@@ -253,7 +253,7 @@ mod tests {
             let plan =
                 cachebench_workload::parse(&format!("keys: 900\nphases: [{}]", phases.join(", ")))
                     .unwrap();
-            SteadyTraffic::of(&plan, None, Some(2), 1000.0)
+            SteadyTraffic::of(plan.first(), None, Some(2), 1000.0)
                 .unwrap()
                 .changes
         };

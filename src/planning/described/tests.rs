@@ -3,6 +3,7 @@
 use crate::files::Sampled;
 use crate::loaded::{Loaded, Stated};
 use crate::patterns::PatternRules;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerVersion;
 
@@ -14,7 +15,7 @@ use cachebench_traces::Traces;
 
 const MIB: f64 = 1024.0 * 1024.0;
 
-fn workload(spaces: &str, phases: &str) -> Plan {
+fn workload(spaces: &str, phases: &str) -> Experiment {
     cachebench_workload::parse(&format!("keys: {{ {spaces} }}\nphases: [ {phases} ]")).unwrap()
 }
 
@@ -25,9 +26,14 @@ fn loaded(plan: Plan, given: Given) -> Loaded {
         rules: PatternRules::default(),
         given,
     };
-    Loaded::read(Sampled::default(), &Traces::default(), Some(plan), stated)
-        .unwrap()
-        .0
+    Loaded::read(
+        Sampled::default(),
+        &Traces::default(),
+        Some(plan.into()),
+        stated,
+    )
+    .unwrap()
+    .0
 }
 
 fn planned(
@@ -37,7 +43,7 @@ fn planned(
     database_limit_per_s: Option<f64>,
 ) -> Planned {
     planned_for(
-        workload(spaces, "traffic: { for: 10m }"),
+        workload(spaces, "traffic: { for: 10m }").first().clone(),
         given,
         traffic_factor,
         database_limit_per_s,
@@ -184,7 +190,10 @@ fn misses_that_only_a_small_cache_would_explain_leave_the_plan_undecided() {
 #[test]
 fn random_eviction_loses_living_sessions_where_lru_loses_none() {
     let sessions = "sessions: { new: 1/s, lifetime: 30m, rate: 10/s, values: 100kb, ttl: 24h, operations: lookup }";
-    let loaded = loaded(workload(sessions, "traffic: { for: 1m }"), Given::default());
+    let loaded = loaded(
+        workload(sessions, "traffic: { for: 1m }").first().clone(),
+        Given::default(),
+    );
     let policies = ["allkeys-lru", "allkeys-random"].map(str::to_owned);
     let outlook = loaded
         .fit(1.0, |_, predictor| predictor.outlook(&policies, &|_| ()))
@@ -199,7 +208,7 @@ fn random_eviction_loses_living_sessions_where_lru_loses_none() {
 fn a_sequence_that_is_too_long_to_simulate_must_fit() {
     let yaml = "keys: 200M\nvalues: 900b\nphases: [ save, mix: { operations: { get: 9, set: 1 }, rate: 2k/s, for: 1m } ]";
     let answer = planned_for(
-        cachebench_workload::parse(yaml).unwrap(),
+        cachebench_workload::parse(yaml).unwrap().first().clone(),
         Given::default(),
         2.0,
         Some(3000.0),
@@ -226,7 +235,13 @@ fn saved_keys_count_once_whatever_their_ttl_and_the_later_traffic() {
         let plan = cachebench_workload::parse(&format!(
             "policy: noeviction\nkeys: 200k\nvalues: 900b\nphases: [ {phases} ]"
         ));
-        let answer = planned_for(plan.unwrap(), Given::default(), 1.0, Some(500.0)).answer;
+        let answer = planned_for(
+            plan.unwrap().first().clone(),
+            Given::default(),
+            1.0,
+            Some(500.0),
+        )
+        .answer;
         assert_near(
             answer.needed_cache_bytes.unwrap(),
             200_000.0 * key_bytes,
@@ -246,7 +261,10 @@ fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
             maxmemory_bytes,
             ..Given::default()
         };
-        let loaded = loaded(cachebench_workload::parse(&text).unwrap(), given);
+        let loaded = loaded(
+            cachebench_workload::parse(&text).unwrap().first().clone(),
+            given,
+        );
         loaded.given.maxmemory_bytes.map(|bytes| bytes >> 20)
     };
     let stated = "target: { embedded: { maxmemory: 64mb } }";
@@ -292,7 +310,10 @@ fn a_policy_that_nobody_has_stated_is_named_as_an_assumption() {
 fn a_limit_without_a_policy_evicts_nothing() {
     let yaml = "target: { embedded: { maxmemory: 8mb } }\nkeys: 2000\nphases: [ read: { name: a, on_miss: set, rate: 100/s, for: 1m }, \
                 read: { name: b, on_miss: set, rate: 200/s, for: 1m } ]";
-    let loaded = loaded(cachebench_workload::parse(yaml).unwrap(), Given::default());
+    let loaded = loaded(
+        cachebench_workload::parse(yaml).unwrap().first().clone(),
+        Given::default(),
+    );
 
     assert_eq!(loaded.given.maxmemory_bytes, Some(8 << 20));
     assert_eq!(loaded.given.policy.as_deref(), Some("noeviction"));
@@ -303,7 +324,7 @@ fn saved_keys_that_expire_leave_the_steady_state_to_the_later_traffic() {
     let yaml = "keys: 200k\nphases: [ save: { ttl: 1h }, \
                 mix: { operations: get, keys: uniform, on_miss: set, ttl: 60s, rate: 2k/s, for: 10s } ]";
     let plan = cachebench_workload::parse(yaml).unwrap();
-    let answer = planned_for(plan, Given::default(), 5.0, Some(3000.0)).answer;
+    let answer = planned_for(plan.first().clone(), Given::default(), 5.0, Some(3000.0)).answer;
     // Each key misses once in its TTL and the 20 s until its next request.
     assert_near(answer.order.database_per_s.value, 200_000.0 / 80.0, 0.05);
 }
@@ -323,7 +344,7 @@ fn keys_that_are_written_once_pile_up_for_their_ttl() {
 
 fn plan_of(yaml: &str) -> Planned {
     planned_for(
-        cachebench_workload::parse(yaml).unwrap(),
+        cachebench_workload::parse(yaml).unwrap().first().clone(),
         Given::default(),
         1.0,
         Some(500.0),
@@ -410,7 +431,7 @@ fn keys_that_expire_in_waves_are_planned_at_their_peak() {
     assert_near(planned.answer.basis.keys as f64, 4000.0, 0.05);
 }
 
-fn parsed(yaml: &str) -> Plan {
+fn parsed(yaml: &str) -> Experiment {
     cachebench_workload::parse(yaml).unwrap()
 }
 
@@ -425,7 +446,7 @@ fn each_of_todays_masters_takes_the_memory_of_an_empty_server() {
             "target: {{ {target}: 3, memory-like: redis-7.0, maxmemory: 3mb, maxmemory-policy: allkeys-lru }} }}\nkeys: 8000\nvalues: 1kb\n\
              phases: [ read: {{ keys: uniform, on_miss: set, rate: 1000/s, for: 1m }} ]"
         ));
-        let today = planned_for(plan, Given::default(), 1.0, Some(350.0))
+        let today = planned_for(plan.first().clone(), Given::default(), 1.0, Some(350.0))
             .details
             .todays_server
             .unwrap();
@@ -436,7 +457,7 @@ fn each_of_todays_masters_takes_the_memory_of_an_empty_server() {
 
 fn converted(yaml: &str) -> super::Converted {
     super::convert(
-        &parsed(yaml),
+        parsed(yaml).first(),
         ServerVersion::USUAL,
         &PatternRules::default(),
         None,
@@ -484,7 +505,7 @@ fn a_plan_says_when_the_replies_to_many_clients_would_evict_keys_today() {
         let yaml = format!(
             "keys: 20k\nvalues: 1kb\nphases: [ read: {{ keys: uniform, on_miss: set, clients: {clients}, pipeline: 8 }} ]"
         );
-        converted(&yaml).buffered_replies(&parsed(&yaml), limit_mib << 20)
+        converted(&yaml).buffered_replies(parsed(&yaml).first(), limit_mib << 20)
     };
     assert!(warning(100, 10).unwrap().contains("buffers for replies"));
     assert_eq!([warning(2, 10), warning(100, 40)], [None, None]);
@@ -499,7 +520,7 @@ fn expired_keys_take_room_from_living_ones_under_lfu() {
   users: { values: 4kb, ttl: 1m, operations: read, new: 45/s, lifetime: 30s, rate: 180/s }
 phases: [ traffic: { for: 5m } ]",
     );
-    let planned = planned_for(plan, Given::default(), 1.0, Some(50.0));
+    let planned = planned_for(plan.first().clone(), Given::default(), 1.0, Some(50.0));
     let today = planned.details.todays_server.unwrap();
     assert!((today.hit_ratio.value - 0.791).abs() < 0.015, "{today:?}");
 }

@@ -3,6 +3,7 @@
 use super::caches::Caches;
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::limits::AUTO_WARM_UP_REQUESTS;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::metric::{AnyMetric, Part};
 use cachebench_model::plan::{Expectation, PhaseEnd, Plan};
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
@@ -15,33 +16,37 @@ use cachebench_simulator::{CacheSetting, variants};
 const WAIT_MAX_S: f64 = 3600.0;
 
 /// Resolves them for a run. The limit of a running server is unknown here, so it gets the warm-up of an unlimited one, which is the longest.
-pub fn for_run(mut plan: Plan) -> Plan {
-    if plan.phases.iter().any(|phase| phase.lasts_until_steady) {
-        plan.change_all(|own| {
-            let server = Some(ServerVersion::USUAL.memory());
-            let settings = variants::of_workload(own, server).unwrap_or_default();
-            let warnings = resolve(own, &settings, server, true);
-            own.warnings.extend(warnings);
-        });
+pub fn for_run(mut experiment: Experiment) -> Experiment {
+    let mut phases = experiment.first().phases.iter();
+    if !phases.any(|phase| phase.lasts_until_steady) {
+        return experiment;
     }
-    plan
+    let server = Some(ServerVersion::USUAL.memory());
+    for mut load in experiment.by_load() {
+        let settings = variants::of_workload(&load, server).unwrap_or_default();
+        resolve(&mut load, &settings, server, true);
+        for variant in load.variants {
+            if let Some(index) = experiment.index_of(&variant.label) {
+                experiment.variants[index] = variant;
+            }
+        }
+    }
+    experiment
 }
 
-/// Shortens the automatic warm-ups of `plan` to what its slowest cache needs, and returns warnings. With `waits`, a rate takes real time.
+/// Shortens the automatic warm-ups of one load to what its slowest cache needs. With `waits`, a rate takes real time.
 pub fn resolve(
-    plan: &mut Plan,
+    experiment: &mut Experiment,
     settings: &[CacheSetting],
     server: Option<ServerMemory>,
     waits: bool,
-) -> Vec<String> {
+) {
+    let plan = experiment.first().clone();
     let mut warnings = Vec::new();
-    for phase in (0..plan.phases.len())
-        .filter(|phase| plan.phases[*phase].lasts_until_steady)
-        .collect::<Vec<_>>()
-    {
-        let slowest = needed_requests(Caches::new(plan, settings, server), phase);
-        let name = plan.phases[phase].name.clone();
-        let Some(((needed, traffic), load)) = slowest.zip(plan.phases[phase].load_mut()) else {
+    for phase in (0..plan.phases.len()).filter(|phase| plan.phases[*phase].lasts_until_steady) {
+        let slowest = needed_requests(Caches::new(experiment, settings, server), phase);
+        let name = &plan.phases[phase].name;
+        let Some(((needed, traffic), load)) = slowest.zip(plan.phases[phase].load()) else {
             warnings.push(format!("the length of the warm-up `{name}` cannot be predicted, so it lasts up to its limit; give it a `count`"));
             continue;
         };
@@ -62,16 +67,23 @@ pub fn resolve(
         let count = (rounded_up(MARGIN * needed).min(limit.round()) as u64)
             .min(load.until.count().unwrap_or(u64::MAX))
             .max(1);
-        load.until = load
+        let until = load
             .until
             .elapsed()
             .map_or(PhaseEnd::Count(count), |elapsed| PhaseEnd::Either {
                 count,
                 elapsed,
             });
-        shorten_traffic(plan, phase, count);
+        for plan in experiment.plans_mut() {
+            if let Some(load) = plan.phases[phase].load_mut() {
+                load.until = until;
+            }
+            shorten_traffic(plan, phase, count);
+        }
     }
-    warnings
+    for plan in experiment.plans_mut() {
+        plan.warnings.extend_from_slice(&warnings);
+    }
 }
 
 /// Returns how many times as long `phase` must be to warm up all `caches`.
@@ -82,7 +94,7 @@ pub(crate) fn needed_factor(caches: Caches<'_>, phase: usize) -> Option<f64> {
 
 /// Returns the requests of `phase` after which the slowest of the `caches` is warm, and so is each key space that the workload asks about.
 fn needed_requests(caches: Caches<'_>, phase: usize) -> Option<(f64, SteadyTraffic)> {
-    let plan = caches.plan;
+    let plan = caches.plan();
     let is_asked = |space: usize| {
         let mut metrics = plan
             .answer_metrics()

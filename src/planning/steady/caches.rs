@@ -1,37 +1,45 @@
 //! Gives each variant of a plan its traffic and its miniature.
 
+use cachebench_model::plan::Experiment;
 use std::thread;
 
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
-use cachebench_model::plan::{Expectation, MEMORY_LIKE, Phase, Plan};
+use cachebench_model::plan::{Expectation, Phase, Plan};
 use cachebench_model::recording::steady_state::{Relation, SteadySpace, SteadyState};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::{Miniature, Steady, SteadyPattern};
-use cachebench_simulator::{CacheSetting, steady_caches};
-use cachebench_workload::directive;
+use cachebench_simulator::{CacheSetting, closed_loop_rate, steady_caches, variants};
 
-/// The caches of a plan, one for each of its variants.
+/// The caches of one load, one for each variant.
 #[derive(Clone, Copy)]
 pub struct Caches<'a> {
-    pub plan: &'a Plan,
+    pub experiment: &'a Experiment,
     pub settings: &'a [CacheSetting],
     /// Whose memory counts where neither a size in bytes nor `memory-like` says it.
     pub server: Option<ServerMemory>,
 }
 
 impl<'a> Caches<'a> {
-    pub fn new(plan: &'a Plan, settings: &'a [CacheSetting], server: Option<ServerMemory>) -> Self {
+    pub fn new(
+        experiment: &'a Experiment,
+        settings: &'a [CacheSetting],
+        server: Option<ServerMemory>,
+    ) -> Self {
         Self {
-            plan,
+            experiment,
             settings,
             server,
         }
     }
 
+    /// It has the requests of all variants.
+    pub(super) fn plan(&self) -> &'a Plan {
+        self.experiment.first()
+    }
+
     fn server(&self, variant: usize) -> Option<ServerMemory> {
-        let like = directive(self.plan, self.plan.variants.get(variant)?, MEMORY_LIKE);
-        like.and_then(ServerMemory::named).or(self.server)
+        variants::server_of(self.experiment.plan(variant), self.server)
     }
 
     /// Returns `None` unless the plan generates all its requests itself. `measured_per_s` is the rate of a closed loop on a real clock.
@@ -41,15 +49,12 @@ impl<'a> Caches<'a> {
         phase: Option<usize>,
         measured_per_s: Option<f64>,
     ) -> Option<SteadyTraffic> {
-        if self.plan.application.is_some() || self.plan.has_trace() {
+        let plan = self.experiment.plan(variant);
+        if plan.application.is_some() || plan.has_trace() {
             return None;
         }
-        let per_s = measured_per_s
-            .unwrap_or(*steady_caches::closed_loop_rates(self.plan, self.settings).get(variant)?);
-        let mut plan = self.plan.clone();
-        plan.directives
-            .extend(self.plan.variants.get(variant)?.directives.clone());
-        SteadyTraffic::of(&plan, self.server(variant), phase, per_s)
+        let per_s = measured_per_s.unwrap_or_else(|| closed_loop_rate(plan));
+        SteadyTraffic::of(plan, self.server(variant), phase, per_s)
     }
 
     pub(super) fn miniature<'t>(
@@ -59,8 +64,7 @@ impl<'a> Caches<'a> {
         traffic: &'t SteadyTraffic,
     ) -> Miniature<'t> {
         steady_caches::miniature(
-            self.plan,
-            variant,
+            self.experiment.plan(variant),
             setting,
             self.server(variant),
             &traffic.patterns,

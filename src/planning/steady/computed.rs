@@ -34,7 +34,7 @@ fn refusal(obstacle: &str) -> SimulateError {
 
 fn traffic(caches: Caches<'_>, variant: usize) -> Result<SteadyTraffic, SimulateError> {
     Mode::Simulate
-        .check(caches.plan)
+        .check(caches.plan())
         .map_err(SimulateError::Directive)?;
     let traffic = caches
         .traffic(variant, None, None)
@@ -74,7 +74,7 @@ pub fn answers(caches: Caches<'_>) -> bool {
         warm_s > traffic.warmed_s && warm_s * traffic.per_s > SIMULATED_WARM_UP_MAX
     };
     let is_automatic = caches
-        .plan
+        .plan()
         .phases
         .iter()
         .any(|phase| phase.lasts_until_steady);
@@ -83,7 +83,7 @@ pub fn answers(caches: Caches<'_>) -> bool {
 
 /// Whether the caches have a steady state with all metrics that their plan names.
 pub fn tells_all(caches: Caches<'_>) -> bool {
-    let plan = caches.plan;
+    let plan = caches.plan();
     let has_metrics = |traffic: SteadyTraffic| {
         let mut expected = plan.expect.iter().flat_map(Expectation::metrics);
         !traffic.changes
@@ -197,7 +197,7 @@ pub fn recording_with_curves(caches: Caches<'_>) -> Result<Recording, SimulateEr
     });
     let curves = curves.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     let mut recording = recording?;
-    if !recording.plan.expect.is_empty() {
+    if !recording.first_plan().expect.is_empty() {
         check_writes(&recording)?;
     }
     for (variant, curve) in recording.variants.iter_mut().zip(curves) {
@@ -254,20 +254,26 @@ pub(crate) fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, 
         }
     });
     let results = results.into_iter().collect::<Result<Vec<_>, _>>()?;
-    let mut plan = caches.plan.clone();
+    let mut experiment = caches.experiment.clone();
     let mut warnings = Vec::new();
     let phase = results.first().map_or(0, |(traffic, _)| traffic.phase);
-    for unchecked in plan.expect.extract_if(.., |expectation| {
-        !expectation
+    let is_checked = |expectation: &Expectation| {
+        expectation
             .metrics()
             .all(|metric| is_computed(metric, phase))
-    }) {
+    };
+    for unchecked in caches
+        .plan()
+        .expect
+        .iter()
+        .filter(|expectation| !is_checked(expectation))
+    {
         warnings.push(format!(
             "`{}` was not checked, because the steady state does not tell it; leave --steady out",
             unchecked.text
         ));
     }
-    for (variant, (traffic, steady)) in plan.variants.iter().zip(&results) {
+    for (variant, (traffic, steady)) in experiment.variants.iter().zip(&results) {
         if steady.as_ref().is_some_and(|steady| !steady.has_settled) {
             warnings.push(format!("the hit ratio of `{}` was still changing at the end of its simulation, so it can be off by a point or more", variant.label));
         }
@@ -283,17 +289,26 @@ pub(crate) fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, 
     warnings.extend(replies(caches, &results));
     warnings.extend(large_values(caches, &results));
     warnings.dedup();
-    (plan.survival, plan.following) = (plan.written_survival(), Default::default());
-    plan.survival.probe = false;
-    // The other phases have no results.
-    plan.phases
-        .iter_mut()
-        .enumerate()
-        .for_each(|(index, own)| own.is_warm_up = index != phase);
-    let mut recording = steady_caches::recording(&plan, caches.settings, &|variant, repetition| {
-        let (traffic, steady) = &results[variant];
-        complete(repetition, &plan, traffic, steady.as_ref());
-    });
+    for plan in experiment.plans_mut() {
+        plan.expect.retain(is_checked);
+        plan.survival = plan.written_survival();
+        plan.survival.probe = false;
+        plan.following = Default::default();
+        // The other phases have no results.
+        for (index, own) in plan.phases.iter_mut().enumerate() {
+            own.is_warm_up = index != phase;
+        }
+    }
+    let mut recording =
+        steady_caches::recording(&experiment, caches.settings, &|variant, repetition| {
+            let (traffic, steady) = &results[variant];
+            complete(
+                repetition,
+                experiment.plan(variant),
+                traffic,
+                steady.as_ref(),
+            );
+        });
     recording.warn(warnings);
     Ok(recording)
 }
@@ -321,7 +336,7 @@ fn replies(caches: Caches<'_>, results: &[(SteadyTraffic, Option<Steady>)]) -> O
             return None;
         };
         server?.model()?;
-        let phase = &caches.plan.phases[traffic.phase];
+        let phase = &caches.plan().phases[traffic.phase];
         buffered_replies(
             phase,
             traffic.reply_bytes,
@@ -370,7 +385,7 @@ pub fn leave_out_refusing(recording: &mut Recording) -> Result<(), SimulateError
     while let Some(index) = recording.variants.iter().position(refuses) {
         let variant = recording.variants.remove(index);
         let label = &variant.label;
-        recording.plan.variants.remove(index);
+        recording.experiment.variants.remove(index);
         recording
             .expectations
             .retain(|verdict| verdict.variant != *label);
@@ -378,9 +393,6 @@ pub fn leave_out_refusing(recording: &mut Recording) -> Result<(), SimulateError
             "`{label}` is left out, because it refuses writes: it {}",
             why_refusing(&variant)
         )));
-    }
-    for objective in &mut recording.plan.expect {
-        objective.variants.truncate(recording.variants.len());
     }
     Ok(())
 }

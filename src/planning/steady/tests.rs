@@ -2,7 +2,7 @@
 
 use super::unsteady::{self, Answered};
 use super::{Caches, auto_warm_up, computed};
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::ROUGH;
@@ -30,7 +30,7 @@ fn caches_with_millions_of_keys_have_their_known_hit_ratios() {
         let plan = cachebench_workload::parse(&yaml).unwrap();
         let found = computed::hit_ratio(
             Caches {
-                plan: &plan,
+                experiment: &plan,
                 settings: &setting(policy, capacity),
                 server: None,
             },
@@ -42,17 +42,17 @@ fn caches_with_millions_of_keys_have_their_known_hit_ratios() {
 }
 
 /// 10,000 equally popular keys, of which half fit. The cache is full after 6,931 requests.
-fn pages(warm_up: &str, between: &str) -> Plan {
+fn pages(warm_up: &str, between: &str) -> Experiment {
     let day = "keys: uniform, on_miss: set";
     cachebench_workload::parse(&format!("keys: 10k\nphases: [ read: {{ {day}, {warm_up} }}, {between} read: {{ name: day, {day}, count: 3000 }} ]")).unwrap()
 }
 
 /// How the last phase relates to the steady state, and the hit ratio of that in percent.
-fn remark(plan: &Plan) -> Option<(Relation, Option<f64>)> {
+fn remark(plan: &Experiment) -> Option<(Relation, Option<f64>)> {
     let settings = setting("allkeys-lru", 5000);
     let mut recording = simulate(plan, &Default::default(), &settings, 1.0, Vec::new()).unwrap();
     let answered = Answered {
-        phase: plan.phases.len() - 1,
+        phase: plan.first().phases.len() - 1,
         hit_ratio: true,
         memory: false,
     };
@@ -60,7 +60,7 @@ fn remark(plan: &Plan) -> Option<(Relation, Option<f64>)> {
         unsteady::mark(&mut recording, answered, |variant| {
             Some((
                 Caches {
-                    plan,
+                    experiment: plan,
                     settings: &settings,
                     server: None,
                 },
@@ -119,7 +119,7 @@ fn rare_large_values_make_a_steady_hit_ratio_uncertain() {
             server: None,
         };
         let caches = Caches {
-            plan: &cachebench_workload::parse(&yaml).unwrap(),
+            experiment: &cachebench_workload::parse(&yaml).unwrap(),
             settings: &setting("allkeys-lru", 0).map(|setting| CacheSetting { size, ..setting }),
             server: None,
         };
@@ -138,8 +138,11 @@ fn rare_large_values_make_a_steady_hit_ratio_uncertain() {
 fn an_automatic_warm_up_fills_the_cache_or_says_that_its_limit_is_too_low() {
     let resolved = |warm_up: &str| {
         let mut plan = pages(warm_up, "");
-        let warnings = auto_warm_up::resolve(&mut plan, &setting("allkeys-lru", 5000), None, false);
-        (plan.phases[0].load().unwrap().until.count(), warnings.len())
+        auto_warm_up::resolve(&mut plan, &setting("allkeys-lru", 5000), None, false);
+        (
+            plan.first().phases[0].load().unwrap().until.count(),
+            plan.first().warnings.len(),
+        )
     };
     assert_eq!(resolved("warm_up: auto"), (Some(10_000), 0));
     assert_eq!(resolved("warm_up: auto, count: 4000"), (Some(4000), 1));
@@ -172,7 +175,12 @@ fn an_automatic_warm_up_waits_for_the_counters_of_lfu() {
     );
     let mut plan = cachebench_workload::parse(&yaml).unwrap();
     auto_warm_up::resolve(&mut plan, &setting("allkeys-lfu", 10_000), None, false);
-    let requests = plan.phases[0].load().unwrap().until.count().unwrap();
+    let requests = plan.first().phases[0]
+        .load()
+        .unwrap()
+        .until
+        .count()
+        .unwrap();
     assert!(requests >= 20_000 * 60, "{requests}");
 }
 

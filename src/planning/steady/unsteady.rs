@@ -33,7 +33,7 @@ pub struct Answered {
 
 /// Whether a recording can be compared with a steady state at all. This takes no time.
 pub fn applies(recording: &Recording) -> bool {
-    let plan: &Plan = &recording.plan;
+    let plan: &Plan = recording.first_plan();
     recording.outcome == Outcome::Complete
         && !is_about_a_change(plan)
         && recording
@@ -59,7 +59,7 @@ pub fn mark<'a>(
             let (caches, place) = caches_of(variant)?;
             let phase = record.repetitions.first()?.phases.get(answered.phase)?;
             let requests = caches
-                .plan
+                .plan()
                 .phases
                 .get(answered.phase)?
                 .load()?
@@ -156,7 +156,7 @@ impl Judged<'_> {
 
     /// By how much the measured hit ratio is above the `steady` one, without the part that chance explains.
     fn excess_hits(&self, steady: f64) -> f64 {
-        let phase = &self.caches.plan.phases[self.answered.phase];
+        let phase = &self.caches.plan().phases[self.answered.phase];
         let counted = self.record.reads_in(|name| name == phase.name);
         let reads = (counted.hits + counted.misses) as f64;
         let measured = counted.hits as f64 / reads;

@@ -284,6 +284,7 @@ mod tests {
         let text = fitted_workload("{ count: 500 }", "operations: { get: 1 }, on_miss: set");
         let plan = workload::parse(&text).unwrap();
         let classes = plan
+            .first()
             .key_traffic
             .iter()
             .flat_map(|traffic| &traffic.spaces)
@@ -293,7 +294,7 @@ mod tests {
             .map(|(_, rate)| rate)
             .sum();
         assert!(
-            (450..550).contains(&plan.keys.count) && (1800.0..2200.0).contains(&rate),
+            (450..550).contains(&plan.first().keys.count) && (1800.0..2200.0).contains(&rate),
             "{text}"
         );
     }

@@ -27,7 +27,10 @@ pub(super) fn all<'a>(
     first: &'a Recording,
     others: &[(String, Recording)],
 ) -> Vec<(String, Selector<'a>)> {
-    let (plan, groups) = (&first.plan, first.plan.survival.group_names());
+    let (plan, groups) = (
+        first.first_plan(),
+        first.first_plan().survival.group_names(),
+    );
     let has_application = plan.application.is_some();
     let mut of_run = RunMeasure::with_groups(&groups);
     // The cache server is only one of an application's caches, and in some variants none.
@@ -51,8 +54,10 @@ pub(super) fn all<'a>(
             measures.push(PhaseMeasure::Operations);
         }
         // A phase that runs in parallel with one with events would only repeat its recovery.
-        let has_events =
-            has_events(plan, name) || others.iter().any(|(_, run)| has_events(&run.plan, name));
+        let has_events = has_events(plan, name)
+            || others
+                .iter()
+                .any(|(_, run)| has_events(run.first_plan(), name));
         measures
             .extend(compared().filter(|measure| has_events || measure.topic() != Topic::Recovery));
         measures.extend(IF_MEASURED);

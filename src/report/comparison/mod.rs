@@ -209,8 +209,8 @@ impl ComparisonFigures {
         Self {
             answer: verdict::verdict(recordings),
             schema: SCHEMA.to_owned(),
-            workload: first.map_or_else(String::new, |one| one.plan.name.clone()),
-            question: first.map_or_else(String::new, |one| one.plan.question.clone()),
+            workload: first.map_or_else(String::new, |one| one.first_plan().name.clone()),
+            question: first.map_or_else(String::new, |one| one.first_plan().question.clone()),
             recordings: compared.collect(),
             notes: unmeasured
                 .chain(notes(recordings))
@@ -322,7 +322,7 @@ fn row(
     let (own, theirs) = summaries
         .split_first()
         .filter(|_| summaries.iter().any(Option::is_some))?;
-    let metric = Metric::of(&first.run.plan, selector);
+    let metric = Metric::of(first.run.first_plan(), selector);
     let compared = others.iter().zip(theirs).map(|(side, summary)| {
         let measured = Measured::of(metric, [first, (*side)?])?;
         let difference = measured.compare(None).difference;
@@ -437,7 +437,7 @@ pub(super) fn overlays(recordings: &[(String, Recording)], commits: &[Provenance
     for (index, variant) in variants.iter().enumerate() {
         if let Some(mut merged) = merge(&named, index).filter(|merged| merged.variants.len() > 1) {
             if variants.len() > 1 {
-                merged.plan.name = format!("{}, {}", merged.plan.name, variant.label);
+                merged.experiment.variants[0].plan.name += &format!(", {}", variant.label);
             }
             let mut plots = plot::all(&merged);
             // The first plot stands below the verdict.
@@ -517,9 +517,11 @@ mod tests {
     /// A flood whose speed can be compared.
     pub(super) fn timed_flood() -> Recording {
         let mut recording = lru_flood();
-        recording.plan.target = Target::Embedded {
-            clock: ClockKind::Real,
-        };
+        for own in recording.experiment.plans_mut() {
+            own.target = Target::Embedded {
+                clock: ClockKind::Real,
+            };
+        }
         let repetitions = recording
             .variants
             .iter_mut()
@@ -550,13 +552,15 @@ mod tests {
             recording
         };
         let mut other = only(1);
-        other.plan.seed = 7;
+        for own in other.experiment.plans_mut() {
+            own.seed = 7;
+        }
         let labels = [0, 1].map(|variant| only(variant).variants.remove(0).label);
         let expected = format!(
             "Run B differs in maxmemory-policy (A: {}; B: {}) and seed (A: {}; B: 7).",
             labels[0],
             labels[1],
-            only(0).plan.seed
+            only(0).first_plan().seed
         );
         let told = verdict::verdict(&[("a".to_owned(), only(0)), ("b".to_owned(), other)]);
         assert!(told.ends_with(&expected), "{told}");
@@ -565,7 +569,9 @@ mod tests {
     #[test]
     fn the_verdict_names_a_cluster_beside_one_server() {
         let mut cluster = zipf_read();
-        cluster.plan.target = failover().plan.target;
+        for own in cluster.experiment.plans_mut() {
+            own.target = failover().first_plan().target.clone();
+        }
         let told = verdict::verdict(&[("a".to_owned(), zipf_read()), ("b".to_owned(), cluster)]);
         assert!(
             told.contains("differs in topology (A: no cluster; B: cluster)"),
@@ -673,7 +679,7 @@ mod tests {
     /// A run in which a master is killed, with counters. Its requests succeed again after `recovery_s`.
     fn with_counters(recovery_s: Option<f64>, duplicates: u64) -> Recording {
         let mut recording = failover();
-        recording.plan = cachebench_workload::parse(
+        recording.experiment = cachebench_workload::parse(
             "
 target: { embedded-cluster: { replicas: 1 } }
 keys: { count: 3 }
@@ -727,9 +733,11 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
     /// A run that publishes messages with 12 deliveries, of which `lost` are missing.
     fn with_deliveries(lost: u64) -> Recording {
         let mut recording = zipf_read();
-        recording.plan.target = Target::Embedded {
-            clock: ClockKind::Real,
-        };
+        for own in recording.experiment.plans_mut() {
+            own.target = Target::Embedded {
+                clock: ClockKind::Real,
+            };
+        }
         let phase = &mut recording.variants[0].repetitions[0].phases[1];
         phase.fan_out = Some(deliveries(12, lost, &phase.latency));
         recording

@@ -53,7 +53,7 @@ impl Finding {
 /// The address of a target does not show that it leads to several nodes, whose memory is added up.
 fn topology(recording: &Recording) -> &'static str {
     let has_nodes = recording.repetitions().any(|one| one.cluster.is_some());
-    match recording.plan.target.is_cluster() || has_nodes {
+    match recording.first_plan().target.is_cluster() || has_nodes {
         true => "cluster",
         false => "no cluster",
     }
@@ -264,10 +264,10 @@ pub fn repeated_line(run: &Recording) -> Option<String> {
         .collect();
     Some(format!(
         "cachebench {subcommand} --repeat {}{others}",
-        if run.plan.repeat < 5 {
+        if run.first_plan().repeat < 5 {
             5
         } else {
-            2 * run.plan.repeat
+            2 * run.first_plan().repeat
         }
     ))
 }
@@ -371,7 +371,7 @@ fn findings(first: &Recording, other: &Recording) -> Vec<Finding> {
     let is_exact = nondeterminism_reason_of_pair(first, other).is_none();
     let mut found = Vec::new();
     for subject in subjects(first, &answers, is_exact) {
-        let metric = Metric::of(&first.plan, subject.selector);
+        let metric = Metric::of(first.first_plan(), subject.selector);
         let is_answer = answers.iter().any(|one| one.selector == subject.selector);
         for (a, b) in &pairs {
             let sides = [(first, a), (other, b)].map(|(run, index)| Side {
@@ -452,7 +452,7 @@ fn speeds(plan: &Plan, phase: &Phase) -> Vec<PhaseMeasure> {
 
 /// The metrics with which `run` answers the workload of `recording`.
 fn answers(recording: &Recording) -> Vec<Subject<'_>> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let findings = select::answer(recording).findings;
     let mut subjects: Vec<_> = findings
         .iter()
@@ -473,7 +473,7 @@ fn subjects<'a>(
     is_exact: bool,
 ) -> Vec<Subject<'a>> {
     use PhaseMeasure as Of;
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     // A trace that repeats its reads has a higher hit ratio, so its length comes first.
     let replays = plan
         .phases
@@ -545,10 +545,13 @@ mod tests {
             let mut histogram = hdrhistogram::Histogram::<u64>::new(3).unwrap();
             histogram.record(latency_ns).unwrap();
             let mut recording = super::super::tests::timed_flood();
-            recording.plan.phases =
-                cachebench_workload::parse("keys: 9\nphases: [save, read, flood]")
+            for own in recording.experiment.plans_mut() {
+                own.phases = cachebench_workload::parse("keys: 9\nphases: [save, read, flood]")
                     .unwrap()
-                    .phases;
+                    .first()
+                    .phases
+                    .clone();
+            }
             let repetitions = recording
                 .variants
                 .iter_mut()

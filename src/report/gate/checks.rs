@@ -119,7 +119,7 @@ fn no_figure(chance: &str, has_tolerance: bool) -> String {
 
 fn of_objective(run: &Recording, index: usize, name: &str, observed: &str) -> Option<Change> {
     let verdict = run.expectations.get(index)?;
-    let rank = rank_of_objective(&run.plan, &verdict.text);
+    let rank = rank_of_objective(run.first_plan(), &verdict.text);
     Some(Change::of_check(
         name,
         observed,

@@ -1,5 +1,6 @@
 //! Words the verdict of a gate, with what explains it: the settings that differ, the commits, and the report.
 
+use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -32,7 +33,7 @@ pub struct Basis<'a> {
     pub is_baseline_measured_again: bool,
     pub has_tolerance: bool,
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
-    pub plans: Option<&'a [Plan; 2]>,
+    pub plans: Option<&'a [Experiment; 2]>,
 }
 
 /// The result of a gate.
@@ -201,8 +202,8 @@ impl Explained {
             .chain(parts.both_runs().into_iter().flatten());
         self.has_evicted_others |= runs.any(|one| one.has_warning(warning::Kind::EvictedOthers));
         if let Some(run) = parts.recording {
-            self.workload.clone_from(&run.plan.name);
-            self.question.clone_from(&run.plan.question);
+            self.workload.clone_from(&run.first_plan().name);
+            self.question.clone_from(&run.first_plan().question);
             self.warnings = crate::warnings::of_gate(run);
             self.told_warnings.splice(..0, run.told_warnings());
         }
@@ -226,7 +227,7 @@ impl Explained {
         let retraced = changes::phases_with_other_trace(before, now);
         self.settings = Some(settings::of_recordings(before, now));
         self.not_compared = coverage::not_compared(before, now, results.allowances, gates);
-        self.other_trace = other_trace(&now.plan, &retraced);
+        self.other_trace = other_trace(now.first_plan(), &retraced);
         self.other_release = if basis.is_baseline_measured_again {
             Some(MEASURED_AGAIN.to_owned())
         } else {
@@ -315,15 +316,15 @@ fn other_release(variants: &[[Measured<'_>; 2]], is_changed: bool) -> Option<Str
 
 fn other_notes(parts: &Results<'_>, basis: &Basis<'_>) -> Vec<String> {
     let mut notes = Vec::new();
-    if let (Some(runs), Some(suite), Some([plan, _])) =
+    if let (Some(runs), Some(suite), Some([baseline, _])) =
         (parts.whole_runs, parts.ab_test, basis.plans)
     {
-        notes.extend(whole_runs::note(runs, suite, plan));
+        notes.extend(whole_runs::note(runs, suite, baseline.first()));
     }
     let warm_ups = parts
         .recording
         .into_iter()
-        .flat_map(|run| warm_up::unjudged(&run.plan, parts.figures));
+        .flat_map(|run| warm_up::unjudged(run.first_plan(), parts.figures));
     notes.extend(
         warm_ups.map(|name| format!("The hit ratio of the warm-up `{name}` was not judged. To judge it, name `{name}.hit_ratio` in a tolerance or an objective.")),
     );
@@ -348,7 +349,7 @@ fn other_notes(parts: &Results<'_>, basis: &Basis<'_>) -> Vec<String> {
         .any(|finding| finding.metric == AbMetric::Stall && finding.verdict == Verdict::Worse);
     let timed = parts
         .recording
-        .filter(|run| has_stalls || run.plan.expects_speed());
+        .filter(|run| has_stalls || run.first_plan().expects_speed());
     notes.extend(timed.into_iter().flat_map(crate::stalls::notes));
     notes.extend_from_slice(&warnings);
     let of_baseline = parts

@@ -188,7 +188,9 @@ fn inconclusive_checks_fail_only_with_strict() {
 #[test]
 fn an_incomplete_gate_does_not_pass() {
     let mut recording = lru_flood();
-    recording.plan.expect.clear();
+    for own in recording.experiment.plans_mut() {
+        own.expect.clear();
+    }
     recording.expectations.clear();
     let mut contest = contested(1.0);
     let verdict = |contest: &AbResult, stopped| {
@@ -220,7 +222,9 @@ fn an_incomplete_gate_does_not_pass() {
 fn a_tolerance_is_recommended_only_if_none_was_given() {
     let mut recording = zipf_read();
     let clock = cachebench_model::plan::ClockKind::Real;
-    recording.plan.target = cachebench_model::plan::Target::Embedded { clock };
+    for own in recording.experiment.plans_mut() {
+        own.target = cachebench_model::plan::Target::Embedded { clock };
+    }
     let advice = |has_tolerance| {
         let results = Results {
             recording: Some(&recording),

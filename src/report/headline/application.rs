@@ -7,6 +7,7 @@ use super::run::{Entry, Run, Variant};
 use super::subject::Subject;
 use super::words::{count, counted, list, quoted};
 use crate::application::ApplicationFigures;
+use cachebench_model::plan::Plan;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::stats::format;
@@ -114,13 +115,9 @@ fn cite_costs(run: &Run<'_>, phase: &str, draft: &mut Draft) {
         &queries,
         |entry| Unit::Rate.format(entry.value),
     );
-    let single_flight = |variant| Some(run.plan.application_of(Some(variant))?.single_flight);
-    let measure = if run
-        .plan
-        .variants
-        .iter()
-        .any(|variant| single_flight(variant) != single_flight(&run.plan.variants[0]))
-    {
+    let single_flight = |plan: &Plan| Some(plan.application.as_ref()?.single_flight);
+    let mut plans = run.experiment.plans();
+    let measure = if plans.any(|plan| single_flight(plan) != single_flight(run.plan)) {
         PhaseMeasure::DuplicateQueries
     } else {
         PhaseMeasure::CacheMemory

@@ -52,7 +52,7 @@ pub(super) fn add_details(run: &Run<'_>, draft: &mut Draft) {
 }
 
 fn masters(run: &Run<'_>, variant: usize) -> Option<u32> {
-    run.plan.variants.get(variant)?.masters
+    Some(run.experiment.plan(variant).target.cluster_size()?.0)
 }
 
 /// Whether each variant has another number of masters.
@@ -108,10 +108,7 @@ fn nodes(recording: &Recording, phase: &str) -> Option<usize> {
             let record = records.find(|record| record.cluster.is_some())?;
             Some(requests_of_serving_nodes(record, repetition.cluster.as_ref()).len())
         });
-    let masters = recording
-        .plan
-        .target_of(recording.plan.variants.first())
-        .cluster_size();
+    let masters = recording.first_plan().cache_target().cluster_size();
     seen.chain(masters.map(|(masters, _)| masters as usize))
         .max()
 }
@@ -131,7 +128,7 @@ pub fn imbalance(recording: &Recording) -> Option<String> {
     });
     let uneven = shares.filter(|(share, nodes, _)| share * *nodes as f64 > UNEVEN);
     let (share, nodes, metric) = uneven.max_by(|a, b| a.0.total_cmp(&b.0))?;
-    let place = Subject::new(&recording.plan, metric).place;
+    let place = Subject::new(recording.first_plan(), metric).place;
     Some(format!(
         "The busiest of {nodes} nodes got {} of the requests{place}.",
         format::percent(share)

@@ -64,7 +64,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         draft.begin_with(sentence);
     }
     dropped_replies(run, draft);
-    for sentence in prerequisites::unmet(run.plan, &|variant, name| {
+    for sentence in prerequisites::unmet(run.experiment, &|variant, name| {
         run.recording
             .server_of(&variant.label)
             .configuration
@@ -267,7 +267,7 @@ fn deliveries(run: &Run<'_>, draft: &mut Draft) {
     let is_open = |variant| fan_outs(variant).any(|one| one.is_partial || one.undetermined > 0);
     if !lost.is_empty() {
         let known = run.each_variant(|variant| {
-            can_subscribe(run.plan, &run.plan.variants[variant.index])
+            can_subscribe(run.experiment.plan(variant.index))
                 .then(|| variant.total(PhaseMeasure::Lost))
         });
         let note = |variant: Variant<'_>| {

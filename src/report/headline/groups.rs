@@ -4,7 +4,7 @@ use super::ranking::{achievement, extremes, measured_once};
 use super::run::{Entry, Run, Variant};
 use super::subject::Subject;
 use super::words::{counted, join, list};
-use cachebench_model::plan::compared::{Dimension, SEPARATOR};
+use cachebench_model::plan::experiment::{Dimension, SEPARATOR};
 use cachebench_model::stats::format;
 use cachebench_verdicts::findings::ranking::is_varied_load;
 use cachebench_verdicts::findings::{Basis, Group, Grouping};
@@ -32,11 +32,11 @@ fn names(run: &Run<'_>, by: Grouping, variant: Variant<'_>) -> (String, String) 
 fn split(run: &Run<'_>, by: Grouping, variant: Variant<'_>) -> [String; 2] {
     if by == Grouping::Load {
         let is_setting = |dimension: &Dimension| !dimension.is_load() && dimension.labels.len() > 1;
-        let setting = run.plan.matrix().label(variant.index, is_setting);
+        let setting = run.experiment.label(variant.index, is_setting);
         let load = if setting.is_empty() {
             variant.record.label.clone()
         } else {
-            run.plan.matrix().label(variant.index, is_varied_load)
+            run.experiment.label(variant.index, is_varied_load)
         };
         return [load, setting];
     }
@@ -91,7 +91,7 @@ pub(super) fn tell(run: &Run<'_>, subject: &Subject<'_>, by: Grouping, groups: &
     let is_size = |dimension: &Dimension| {
         !is_varied_load(dimension) || [Dimension::CAPACITY, "maxmemory"].contains(&&*dimension.name)
     };
-    let are_sizes = run.plan.matrix().dimensions.iter().all(is_size);
+    let are_sizes = run.experiment.dimensions().iter().all(is_size);
     let noun = if are_sizes { "size" } else { "load" };
     match settings.as_slice() {
         [only] if only.is_empty() => return format!("The {title} was {curve}"),

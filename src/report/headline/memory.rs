@@ -44,7 +44,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
 
 /// memcached reports the bytes of its items, whereas the `used_memory` of Redis includes what its allocator rounds up.
 fn tell_chunks(run: &Run<'_>, draft: &mut Draft) {
-    let is_memcached = |one: &Variant<'_>| run.plan.of_variant(one.index).is_on_memcached();
+    let is_memcached = |one: &Variant<'_>| run.experiment.plan(one.index).is_on_memcached();
     let lack = "figure lacks its hash table and the rounding of items to chunks";
     if run.variants.iter().all(is_memcached) {
         draft.say(format!("memcached needs more, because its {lack}."));

@@ -131,11 +131,7 @@ fn tell_due_requests(run: &Run<'_>, due: DueRequests, draft: &mut Draft) {
 /// Gives the time that the cluster itself has needed, if a client library has needed clearly more.
 fn cite_new_master(run: &Run<'_>, draft: &mut Draft) {
     let entries = run.each_variant(|variant| {
-        if run
-            .plan
-            .client_of(run.plan.variants.get(variant.index)?)
-            .is_plain()
-        {
+        if run.experiment.plan(variant.index).client.is_plain() {
             return None;
         }
         let outages = variant
@@ -434,7 +430,7 @@ mod tests {
 
     fn failover(client: &str, new_master_s: f64) -> Recording {
         let mut recording = fixture::failover();
-        recording.plan = cachebench_workload::parse(&format!(
+        recording.experiment = cachebench_workload::parse(&format!(
             "target: {{ embedded-cluster: {{ replicas: 1 }} }}\n{client}\nkeys: 10\nphases: [ save, mix: {{ operations: get, for: 30s }} ]\n\
              events: [ {{ phase: mix, at: 10s, kill: master 1 }} ]"
         ))
@@ -460,7 +456,7 @@ mod tests {
     #[test]
     fn dropped_replies_are_named_before_the_recovery() {
         let mut recording = failover("client: ioredis-6", 1.0);
-        let Action::Load(load) = &mut recording.plan.phases[1].action else {
+        let Action::Load(load) = &mut recording.experiment.variants[0].plan.phases[1].action else {
             panic!("a pause");
         };
         load.lost_replies = LostReplies::First;

@@ -4,6 +4,7 @@ use super::subject::Subject;
 use super::words::{list, quoted};
 use crate::figures::{LoadFigures, VariantFigures};
 use crate::lost_writes::ReadBackFigures;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Phase, Plan};
 use cachebench_model::recording::metric::{Scope, Selector};
@@ -16,6 +17,8 @@ use cachebench_verdicts::findings::{Basis, Conclusion, Finding, Value, ranking};
 
 pub(super) struct Run<'a> {
     pub(super) recording: &'a Recording,
+    pub(super) experiment: &'a Experiment,
+    /// That of the first variant.
     pub(super) plan: &'a Plan,
     pub(super) basis: Basis,
     pub(super) topic: Topic,
@@ -61,7 +64,8 @@ impl<'a> Run<'a> {
         });
         Self {
             recording,
-            plan: &recording.plan,
+            experiment: &recording.experiment,
+            plan: recording.first_plan(),
             basis: Basis::of(recording),
             topic: answer.topic,
             findings: &answer.findings,
@@ -236,7 +240,7 @@ pub(super) fn labels<'a>(entries: &[Entry<'a>]) -> Vec<&'a str> {
 /// Returns what sentences and the first table call each variant. A label that is the name of another variant gets its own name too.
 pub(crate) fn labels_of(recording: &Recording) -> Vec<String> {
     let names = || recording.variants.iter().map(|variant| &variant.label);
-    let label = |name: &String| match recording.plan.labels.of_variant(name) {
+    let label = |name: &String| match recording.first_plan().labels.of_variant(name) {
         label if label != *name && names().any(|other| *other == label) => {
             format!("{label} ({name})")
         }

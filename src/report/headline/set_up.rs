@@ -3,7 +3,7 @@
 use super::draft::Draft;
 use super::run::{Run, Variant};
 use super::subject::Subject;
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::PhaseMeasure::{HitRatio, Hits, Misses};
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{
@@ -31,7 +31,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         |variant: &Variant<'_>| variant.refused() == 0.0 && variant.evicted() == Some(0.0);
     let had_room = run.plan.events.is_empty() && run.variants.iter().all(has_kept_all);
     let tests_eviction = varies(run.recording, |name| name.starts_with("maxmemory"))
-        || run.plan.matrix().varies(Dimension::CAPACITY);
+        || run.experiment.varies(Dimension::CAPACITY);
     let mut cited = draft
         .headline
         .series
@@ -59,7 +59,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
 fn cite_unlimited_memory(run: &Run<'_>, draft: &mut Draft) {
     let peak = Subject::of_run(run.plan, RunMeasure::UsedMemory);
     let is_unlimited = |variant: &Variant<'_>| {
-        room(variant.record) == u64::MAX && !run.plan.of_variant(variant.index).target.is_external()
+        room(variant.record) == u64::MAX && !run.experiment.plan(variant.index).target.is_external()
     };
     let is_result = run.topic != Topic::Memory
         && run.plan.answer.is_empty()

@@ -78,10 +78,13 @@ pub(super) fn tell_ttls(
     cells: &[usize],
     draft: &mut Draft,
 ) -> Option<()> {
-    let (matrix, name) = (run.plan.matrix(), sizes::noted(run.recording, TTLS)?);
-    let cache = |index: usize| matrix.label(index, |one| one.name != name && one.labels.len() > 1);
+    let name = sizes::noted(run.recording, TTLS)?;
+    let cache = |index: usize| {
+        run.experiment
+            .label(index, |one| one.name != name && one.labels.len() > 1)
+    };
     let ttl = |index: &usize| {
-        let label = matrix.label(*index, |one| one.name == name);
+        let label = run.experiment.label(*index, |one| one.name == name);
         let is_shortest_tried = (0..*index).all(|earlier| cache(earlier) != cache(*index));
         let bound = if is_shortest_tried { " or less" } else { "" };
         needed_sizes::with(
@@ -119,13 +122,13 @@ pub(super) fn tell_met_only_with(run: &Run<'_>, met: &[usize], draft: &mut Draft
         .iter()
         .filter_map(|index| Some(run.variant(*index)?.label))
         .collect();
-    let goal = goal(run, &objectives::shared(run.plan));
+    let goal = goal(run, &objectives::shared(run.experiment));
     draft.say(format!("You get {goal} only{}.", run.with(&labels)));
 }
 
 /// memcached rounds a limit up to its pages.
 fn label_with_limit(run: &Run<'_>, variant: Variant<'_>) -> String {
-    match run.plan.of_variant(variant.index).capacity {
+    match run.experiment.plan(variant.index).capacity {
         Capacity::Bytes(asked) if asked < sizes::size(run.recording, variant.index) => {
             format!(
                 "{} (this server rounds it up to {})",
@@ -224,7 +227,7 @@ fn too_short(run: &Run<'_>, goals: &[Objective<'_>], goal: &str) -> Option<Strin
 fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Draft) {
     let masters_of = |variant: &Variant<'_>| match variant.record.repetitions.first() {
         Some(repetition) if repetition.maxmemory_bytes > 0 && sizes::is_search(run.recording) => {
-            run.plan.of_variant(variant.index).masters_of(None)
+            run.experiment.plan(variant.index).masters()
         }
         _ => 1,
     };

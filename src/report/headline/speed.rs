@@ -6,7 +6,7 @@ use super::run::{Run, Variant, labels};
 use super::subject::Subject;
 use super::words::{counted, list};
 use super::{hit_ratio, ranking};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{FollowUpCondition, Phase, ReadFrom, chain};
 use cachebench_model::recording::metric::{Scope, Selector};
@@ -176,7 +176,7 @@ pub(super) fn peak_of_loads(
     let is_concurrency = |dimension: &Dimension| {
         dimension.labels.len() == 1 || ["clients", "pipeline"].contains(&dimension.name.as_str())
     };
-    let dimensions = &run.plan.matrix().dimensions;
+    let dimensions = &run.experiment.dimensions();
     if !run.is_about(Topic::Speed)
         || !dimensions.iter().any(is_varied_load)
         || !dimensions.iter().all(is_concurrency)

@@ -127,7 +127,7 @@ fn tell_computed(run: &Run<'_>, first: &SteadyState, draft: &mut Draft) {
         warm_up(first).1,
     );
     let has_ttl = |variant: &Variant<'_>| {
-        let plan = run.plan.of_variant(variant.index);
+        let plan = run.experiment.plan(variant.index);
         let mut spaces = plan.key_traffic.iter().flat_map(|traffic| &traffic.spaces);
         plan.operations().any(Operation::expires) || spaces.any(|space| space.mean_ttl().is_some())
     };

@@ -236,7 +236,7 @@ mod tests {
         let mut first = recording.variants[0].clone();
         first.repetitions.truncate(1);
         let phase = &first.repetitions[0].phases.last().unwrap().name;
-        let subject = Subject::of_phase(&recording.plan, phase, PhaseMeasure::Throughput);
+        let subject = Subject::of_phase(recording.first_plan(), phase, PhaseMeasure::Throughput);
         let is_noise = [1.0, 1.05, 10.0].map(|factor| {
             let mut slower = first.clone();
             slower.repetitions[0].phases.last_mut().unwrap().throughput /= factor;

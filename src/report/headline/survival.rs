@@ -5,7 +5,7 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::{ranking, single};
 use crate::sampled_lru::{differs_from_lru, directive};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::RunMeasure;
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::{Family, PolicyKind};
@@ -23,7 +23,7 @@ pub(super) fn explain(run: &Run<'_>, draft: &mut Draft) {
     }
     let deciding = run.deciding().and_then(|finding| run.subject_of(finding));
     draft.say(deciding.and_then(|group| like_chance(run, &group)));
-    if run.plan.matrix().varies(Dimension::TARGET) {
+    if run.experiment.varies(Dimension::TARGET) {
         draft.say(
             run.variants
                 .iter()
@@ -64,8 +64,8 @@ fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
 
 /// Explains the survival rates of a variant on memcached with its default queues, which surprise those who know the LRU of Redis.
 fn of_memcached(run: &Run<'_>, variant: Variant<'_>) -> Option<String> {
-    let plan = run.plan.of_variant(variant.index);
-    let mut directives = plan.directives.iter().chain(&variant.record.directives);
+    let plan = run.experiment.plan(variant.index);
+    let mut directives = plan.directives.iter();
     let changes_queues =
         directives.any(|one| one.name.contains("lru") || one.name.contains("modern"));
     let mut samples = variant.record.samples();

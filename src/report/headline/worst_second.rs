@@ -4,8 +4,8 @@
 use super::draft::Draft;
 use super::run::Run;
 use super::subject::Subject;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::Rate;
-use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::stats::format;
 use cachebench_verdicts::findings::ranking::{
@@ -118,6 +118,6 @@ fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 /// Otherwise the peak follows from the speed of a server or from an assumed rate.
 fn has_common_rate(run: &Run<'_>, phase: usize) -> bool {
     let load = run.plan.phases.get(phase).and_then(|phase| phase.load());
-    !run.plan.matrix().varies(Dimension::RATE)
+    !run.experiment.varies(Dimension::RATE)
         && (run.plan.has_given_rate() || load.is_some_and(|load| load.is_open_loop()))
 }

@@ -52,7 +52,7 @@ fn recording(slow: u64, list: Vec<Stall>) -> Recording {
     };
     let mut recording = fixture::zipf_read();
     let text = "target: redis://cache\nkeys: 9\nphases: [ mix: { operations: set, for: 10s } ]";
-    recording.plan = cachebench_workload::parse(text).unwrap();
+    recording.experiment = cachebench_workload::parse(text).unwrap();
     recording.variants.truncate(1);
     recording.variants[0].repetitions = vec![Repetition {
         phases: vec![phase],
@@ -182,7 +182,7 @@ fn the_slowest_command_of_a_sequence_is_named_beside_the_pooled_latency() {
     let mut recording = recording(0, Vec::new());
     let text = "target: redis://cache\nkeys: 9\nphases: [ mix: { for: 10s, operations: { \
                 store: { send: 'SET {key} {value}', then: 'WAIT 1 1000' } } } ]";
-    recording.plan = cachebench_workload::parse(text).unwrap();
+    recording.experiment = cachebench_workload::parse(text).unwrap();
     let phase = &mut recording.variants[0].repetitions[0].phases[0];
     for (name, slow) in [("store", 0), ("wait", 9000)] {
         phase.operations_by_kind.insert(name.to_owned(), 10_000);
@@ -195,7 +195,7 @@ fn the_slowest_command_of_a_sequence_is_named_beside_the_pooled_latency() {
 fn stalls_beside_a_hit_ratio_come_with_the_word_that_the_machine_was_busy() {
     let mut recording = recording(400, vec![keys(1.0), keys(5.0)]);
     let text = "target: redis://cache\nkeys: 9\nphases: [ mix: { operations: get, on_miss: set, rate: 1k/s, for: 10s } ]";
-    recording.plan = cachebench_workload::parse(text).unwrap();
+    recording.experiment = cachebench_workload::parse(text).unwrap();
     let phase = phase(&mut recording);
     phase.hits = 6000;
     phase.misses = 4000;
@@ -212,7 +212,7 @@ fn the_memory_of_memcached_is_said_to_lack_its_chunks() {
     recording.variants.truncate(1);
     let text =
         "target: memcached://cache\nkeys: 9\nphases: [ save, read ]\nanswer: server.used_memory";
-    recording.plan = cachebench_workload::parse(text).unwrap();
+    recording.experiment = cachebench_workload::parse(text).unwrap();
     must_have(&recording, &["memcached needs more"]);
 }
 

@@ -34,7 +34,9 @@ impl AbRun<'_> {
     /// Call this after a warm-up, with the length of a `round`, in which each client sends one pipeline and gets its replies.
     pub(super) fn choose_rounds(&mut self, round: Duration) {
         // The latency of a running server can be that of its network, which no queue explains.
-        let is_local = [self.contest.baseline, self.contest.candidate]
+        let is_local = self
+            .contest
+            .plans()
             .iter()
             .all(|plan| !plan.target.is_external());
         if !is_local || self.together.len() > 1 || self.launches > 0 {

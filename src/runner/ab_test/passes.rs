@@ -56,7 +56,7 @@ impl Passes {
         let plan = runs
             .both
             .as_ref()
-            .map(|[baseline, _]| baseline.plan.of_variant(test.variant));
+            .map(|[baseline, _]| baseline.experiment.plan(test.variant));
         let whole = plan.and(runs.record(test.variant, test.phase));
         let as_run = plan.and_then(|plan| plan.phases.get(test.phase)?.load());
         let factor = as_run.zip(whole).map_or(1.0, |(run, record)| {
@@ -459,7 +459,11 @@ mod tests {
                 "keys: 9\nphases: [ mix: {{ count: 9, operations: {operations} }} ]"
             ))
             .unwrap();
-            assert_eq!(plan.loads().all(uses_up_data), expected, "{operations}");
+            assert_eq!(
+                plan.first().loads().all(uses_up_data),
+                expected,
+                "{operations}"
+            );
         }
     }
 

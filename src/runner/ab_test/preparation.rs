@@ -86,7 +86,7 @@ mod tests {
             },
         );
         assert_eq!(
-            shortened(&plan, 0..4, &records),
+            shortened(plan.first(), 0..4, &records),
             [(0, 50_000), (1, 90)].into()
         );
     }

@@ -80,7 +80,7 @@ impl<'a> AbRun<'a> {
         let mut requests =
             FIRST_SLICE * load.pipeline.max(1) as usize * load.clients.max(1) as usize;
         let mut stretch_ns = nanoseconds(self.contest.timing.pair / 2);
-        let phase = self.contest.baseline.phases.get(self.contest.phase);
+        let phase = self.contest.plans()[0].phases.get(self.contest.phase);
         let longest_ns = phase
             .and_then(|phase| phase.load()?.until.elapsed())
             .map_or(u64::MAX, nanoseconds);

@@ -54,7 +54,7 @@ impl<'a> AbRun<'a> {
         if self.load_snapshots(sides)? {
             return Ok(());
         }
-        let plan = self.contest.baseline;
+        let [plan, _] = self.contest.plans();
         let end = self.together.start;
         let began = Instant::now();
         sides.prepare(
@@ -152,7 +152,7 @@ mod tests {
         ] {
             let text = format!("keys: 9\nphases: [ save, setup: {{ send: [ {command} ] }}, read ]");
             let plan = cachebench_workload::parse(&text).unwrap();
-            assert_eq!(leave_only_keys(&plan, 2), expected, "{command}");
+            assert_eq!(leave_only_keys(plan.first(), 2), expected, "{command}");
         }
     }
 

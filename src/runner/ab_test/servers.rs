@@ -1,5 +1,6 @@
 //! The servers of one launch of an A/B test. The ordinary runner starts them, and sends them the phases before the measured one.
 
+use cachebench_model::plan::Experiment;
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::thread;
@@ -18,34 +19,44 @@ use cachebench_traces::Traces;
 /// The baseline or the candidate.
 #[derive(Clone, Copy)]
 pub(super) struct Side<'a> {
+    experiment: &'a Experiment,
+    /// That of the timed variant.
     pub(super) plan: &'a Plan,
+    variant: usize,
     traces: &'a Traces,
-    /// With the index of the timed variant.
-    maxmemory_bytes: Option<(usize, u64)>,
+    maxmemory_bytes: Option<u64>,
     interrupt: &'a StopFlag,
 }
 
 impl<'a> Side<'a> {
-    pub(super) fn new(plan: &'a Plan, traces: &'a Traces, interrupt: &'a StopFlag) -> Self {
+    pub(super) fn new(
+        experiment: &'a Experiment,
+        variant: usize,
+        traces: &'a Traces,
+        interrupt: &'a StopFlag,
+    ) -> Self {
         Self {
-            plan,
+            experiment,
+            plan: experiment.plan(variant),
+            variant,
             traces,
             maxmemory_bytes: None,
             interrupt,
         }
     }
 
-    pub(super) fn calibrate(&mut self, variant: usize) -> Result<(), RunError> {
-        let bytes = self.step(|run| run.memory_limit(variant, None))?;
-        self.maxmemory_bytes = bytes.map(|bytes| (variant, bytes));
+    pub(super) fn calibrate(&mut self) -> Result<(), RunError> {
+        self.maxmemory_bytes = self.step(|run| run.memory_limit(self.variant, None))?;
         Ok(())
     }
 
     /// Takes one step of a run. Its warnings are dropped, because the whole run of this side gives them too.
     fn step<T>(self, step: impl FnOnce(&mut Run<'_>) -> Result<T, RunEnd>) -> Result<T, RunError> {
         let mut silent = NoObserver;
-        let mut run = Run::new(self.plan, self.traces, &mut silent, self.interrupt);
-        run.maxmemory_bytes.extend(self.maxmemory_bytes);
+        let mut run = Run::new(self.experiment, self.traces, &mut silent, self.interrupt);
+        run.select(self.variant);
+        run.maxmemory_bytes
+            .extend(self.maxmemory_bytes.map(|bytes| (self.variant, bytes)));
         step(&mut run).map_err(|end| match end {
             RunEnd::Interrupted => RunError::Interrupted,
             RunEnd::Failed(error) => error,
@@ -94,7 +105,6 @@ fn with_timeouts_for(plan: &Plan, servers: u32) -> Plan {
 impl<'a> AbServers<'a> {
     pub(super) fn start(
         [baseline, candidate]: [Side<'a>; 2],
-        variant: usize,
         launch: u32,
     ) -> Result<Self, RunError> {
         let mut sides = vec![("baseline", baseline), ("candidate", candidate)];
@@ -104,7 +114,7 @@ impl<'a> AbServers<'a> {
         }
         let start = |(name, side): (&'static str, Side<'a>)| {
             let (mut state, identity) =
-                side.step(|run| Ok((run.begin(variant, launch)?, run.server.take())))?;
+                side.step(|run| Ok((run.begin(side.variant, launch)?, run.server().cloned())))?;
             // One thread sends all time slices, and no launch looks at survivors or lost writes.
             (state.workers, state.known) = (1, Default::default());
             Ok(Instance {
@@ -300,7 +310,11 @@ mod tests {
             ("target: redis://localhost:7600\nphases: [ save ]", false),
         ] {
             let plan = cachebench_workload::parse(&format!("keys: 9\n{text}")).unwrap();
-            assert_eq!(can_overlap(&plan, &plan.phases), expected, "{text}");
+            assert_eq!(
+                can_overlap(plan.first(), &plan.first().phases),
+                expected,
+                "{text}"
+            );
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Runs the A/B tests of several phases and variants. All get their first pairs before any gets more, so that each has a row in the verdict,
 //! and none is measured longer once the gate has failed. With a time limit, the tests that the gate cannot pass without are decided first.
 
-use std::collections::BTreeMap;
+use cachebench_model::plan::Experiment;
 use std::time::Duration;
 
 use super::servers::Side;
@@ -13,7 +13,6 @@ use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Load, Phase, Plan};
 use cachebench_model::recording::records::Outcome;
-use cachebench_targets::calibrate_maxmemory::directives;
 use cachebench_targets::{self as targets};
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
@@ -47,8 +46,8 @@ type Loads = Vec<(Test, Load)>;
 /// Like [`AbTest`], for several tests.
 #[derive(Debug, Clone, Copy)]
 pub struct Suite<'a> {
-    pub baseline: &'a Plan,
-    pub candidate: &'a Plan,
+    pub baseline: &'a Experiment,
+    pub candidate: &'a Experiment,
     pub traces: &'a Traces,
     /// In the order of the variants, and then of the phases.
     pub tests: &'a [Test],
@@ -94,18 +93,11 @@ pub fn measure_suite(
         &mut whole,
         interrupt,
     )?;
-    let mut resolved = BTreeMap::new();
-    for variant in variants {
-        let [baseline, candidate] = plans.each_ref().map(|plan| {
-            let plan = plan.of_variant(variant);
-            crate::resolve(
-                plan,
-                &look(plan, suite.traces).map_err(RunError::Trace)?,
-                interrupt,
-            )
-        });
-        resolved.insert(variant, [baseline?, candidate?]);
-    }
+    let [baseline, candidate] = plans.each_ref().map(|experiment| {
+        let look = look(experiment, suite.traces).map_err(RunError::Trace)?;
+        crate::resolve(experiment, &look, interrupt)
+    });
+    let resolved = [baseline?, candidate?];
     let shared = Shared {
         rules: &rules,
         runs: whole.runs,
@@ -153,10 +145,7 @@ fn time(runs: &mut [AbRun<'_>], is_due: fn(&Test) -> bool) -> Result<(), RunErro
             .filter(|run| is_due(&run.test) && run.wants_more())
         {
             // The leases keep other runs away from the keys of this test on external servers.
-            let reservation = targets::reserve(
-                &[run.contest.baseline, run.contest.candidate],
-                run.interrupt,
-            );
+            let reservation = targets::reserve(&run.contest.plans(), run.interrupt);
             let _reservation =
                 reservation.map_err(|error| RunError::unless_interrupted(error, run.interrupt))?;
             run.measure_up_to(wanted)?;
@@ -218,7 +207,7 @@ fn close(
 
 impl<'a> Suite<'a> {
     fn name(&self, test: Test) -> String {
-        let phases = &self.baseline.of_variant(test.variant).phases;
+        let phases = &self.baseline.plan(test.variant).phases;
         let phase = phases.get(test.phase).map_or("", |phase| &phase.name);
         match self.baseline.variants.get(test.variant) {
             Some(variant) if self.baseline.variants.len() > 1 => {
@@ -282,7 +271,7 @@ impl<'a> Suite<'a> {
             ..
         }: Test,
     ) -> Result<Load, String> {
-        let plans = [self.baseline, self.candidate].map(|plan| plan.of_variant(variant));
+        let plans = [self.baseline, self.candidate].map(|plan| plan.plan(variant));
         let plan = plans[0];
         let Some(measured) = plan.phases.get(phase).and_then(Phase::load) else {
             return Err(
@@ -316,14 +305,14 @@ impl<'a> Suite<'a> {
         }
         for plan in plans {
             Mode::AbTest.check_phases(plan, plan.together_with(phase))?;
-            refuse_shared_files(plan, variant)?;
+            refuse_shared_files(plan)?;
         }
         Ok(measured.clone())
     }
 
     /// Refuses what the servers do not allow, before anything is sent.
     fn check_servers(&self, variant: usize, interrupt: &StopFlag) -> Result<(), RunError> {
-        for plan in [self.baseline, self.candidate].map(|plan| plan.of_variant(variant)) {
+        for plan in [self.baseline, self.candidate].map(|plan| plan.plan(variant)) {
             targets::permit(plan).map_err(RunError::of_target)?;
             let plan = crate::detect_cluster::resolve(plan, interrupt)?;
             free_memory::check(&plan, self.traces, interrupt).map_err(RunError::of_target)?;
@@ -334,7 +323,7 @@ impl<'a> Suite<'a> {
     fn runs<'r>(
         &self,
         tests: Loads,
-        resolved: &'r BTreeMap<usize, [Plan; 2]>,
+        plans: &'r [Experiment; 2],
         shared: Shared<'r>,
     ) -> Vec<AbRun<'r>>
     where
@@ -342,9 +331,8 @@ impl<'a> Suite<'a> {
     {
         let has_reads = tests.iter().any(|(_, load)| load.reads());
         let all: Vec<Test> = tests.iter().map(|(test, _)| *test).collect();
-        let runs = tests.into_iter().filter_map(|(test, load)| {
+        let runs = tests.into_iter().map(|(test, load)| {
             let (variant, phase) = (test.variant, test.phase);
-            let plans = resolved.get(&variant)?;
             let contest = AbTest {
                 baseline: &plans[0],
                 candidate: &plans[1],
@@ -362,45 +350,44 @@ impl<'a> Suite<'a> {
                 .as_ref()
                 .and_then(|[baseline, _]| baseline.variants.get(variant)?.repetitions.first());
             let records = records.map_or(&[][..], |repetition| &repetition.phases);
-            let shortened =
-                preparation::shortened(&plans[0], earlier.map(|other| other.phase), records);
+            let shortened = preparation::shortened(
+                plans[0].plan(variant),
+                earlier.map(|other| other.phase),
+                records,
+            );
             let sides = plans
                 .each_ref()
-                .map(|plan| Side::new(plan, self.traces, shared.interrupt));
+                .map(|plan| Side::new(plan, variant, self.traces, shared.interrupt));
             let mut rules = shared.rules.clone();
             if has_reads && !load.reads() {
                 rules.leave_out_hit_ratio();
             }
-            Some(AbRun::new(
+            AbRun::new(
                 (self.name(test), test, contest, load, rules),
                 sides,
                 shortened,
                 shared,
-            ))
+            )
         });
         runs.collect()
     }
 }
 
 /// Keys have a prefix on an external server. A server beside it gets the same names, because longer ones need more memory.
-fn with_names_of(plan: &Plan, other: &Plan) -> Plan {
-    let (mut plan, mut others) = (plan.clone(), other.own_plans().iter());
-    plan.change_all(|own| {
-        if let Some(other) = others.next()
-            && other.target.is_external()
-            && !own.target.is_external()
-        {
+fn with_names_of(experiment: &Experiment, others: &Experiment) -> Experiment {
+    let mut experiment = experiment.clone();
+    for (own, other) in experiment.plans_mut().zip(others.plans()) {
+        if other.target.is_external() && !own.target.is_external() {
             own.keys.clone_from(&other.keys);
             own.phases.clone_from(&other.phases);
         }
-    });
-    plan
+    }
+    experiment
 }
 
 /// All instances of a server would append to the same files, and each launch would begin with the keys of those before.
-fn refuse_shared_files(plan: &Plan, variant: usize) -> Result<(), String> {
-    let directives = directives(plan, plan.variants.get(variant));
-    let value = |name: &str| directives.iter().rfind(|one| one.name == name);
+fn refuse_shared_files(plan: &Plan) -> Result<(), String> {
+    let value = |name: &str| plan.directives.iter().rfind(|one| one.name == name);
     let appends = value("appendonly").is_some_and(|one| one.value == "yes");
     // A spawned server has a working directory of its own.
     let is_shared = |dir: &Directive| plan.target.is_embedded() || dir.value.starts_with('/');

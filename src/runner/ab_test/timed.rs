@@ -126,9 +126,9 @@ impl<'a> AbRun<'a> {
         shared: Shared<'a>,
     ) -> Self {
         let runs = shared.runs;
-        let together = contest.baseline.together_with(contest.phase);
+        let together = contest.plans()[0].together_with(contest.phase);
         let requests = |phase: usize| {
-            let load = contest.baseline.phases.get(phase).and_then(Phase::load);
+            let load = contest.plans()[0].phases.get(phase).and_then(Phase::load);
             load.map_or(1, |load| {
                 drawn_requests(load, runs.record(contest.variant, phase))
             })
@@ -236,7 +236,7 @@ impl<'a> AbRun<'a> {
 
     /// Whether the candidate has sent errors, corrupt values or nils that fail the gate, so that more measurements are needless.
     pub(super) fn has_wrong_reply(&self) -> bool {
-        let plan = self.runs.candidate.as_ref().map(|run| &run.plan);
+        let plan = self.runs.candidate.as_ref().map(|run| &run.experiment);
         let result = self.result(Outcome::Complete, judge(&[], &self.rules));
         let mut failures = result
             .iter()
@@ -298,20 +298,20 @@ impl<'a> AbRun<'a> {
 
     /// Returns the random number generator for the order in which the servers get their time slices.
     fn order(&self) -> Stream {
-        let seed = derive(self.contest.baseline.seed, &[ORDER_DRAWS]);
+        let seed = derive(self.contest.plans()[0].seed, &[ORDER_DRAWS]);
         Stream::new(seed, self.launches as u64, 0, 0)
     }
 
     pub(super) fn start(&mut self) -> Result<AbServers<'a>, RunError> {
         if self.servers.is_none() {
             for side in &mut self.sides {
-                side.calibrate(self.contest.variant)?;
+                side.calibrate()?;
             }
         }
-        let mut sides = AbServers::start(self.sides, self.contest.variant, self.launches as u32)?;
+        let mut sides = AbServers::start(self.sides, self.launches as u32)?;
         if self.servers.is_none() {
             if !self.sides.iter().all(|side| side.plan.target.is_embedded()) {
-                let phases = &self.contest.baseline.phases[self.together.clone()];
+                let phases = &self.contest.plans()[0].phases[self.together.clone()];
                 let clients: u32 = phases
                     .iter()
                     .filter_map(Phase::load)
@@ -457,13 +457,10 @@ impl<'a> AbRun<'a> {
 
     /// `None` if neither the test nor the whole runs have seen the servers.
     fn result(&self, outcome: Outcome, judgement: Judgement) -> Option<AbResult> {
-        let plan = self.contest.baseline;
+        let variant = self.contest.baseline.variants.get(self.contest.variant)?;
         let of_whole_runs = || {
             let both = self.runs.both.as_ref()?.each_ref();
-            Some(
-                both.map(|run| run.setup_of(self.contest.variant).server.clone())
-                    .into(),
-            )
+            Some(both.map(|run| run.server_of(&variant.label).clone()).into())
         };
         let (baseline, candidate) = self.servers.clone().or_else(of_whole_runs)?;
         Some(AbResult {
@@ -471,8 +468,8 @@ impl<'a> AbRun<'a> {
             baseline,
             candidate,
             machine: host::machine(),
-            phase: plan.phases.get(self.contest.phase)?.name.clone(),
-            variant: plan.variants.get(self.contest.variant)?.label.clone(),
+            phase: variant.plan.phases.get(self.contest.phase)?.name.clone(),
+            variant: variant.label.clone(),
             slice_s: self.slice.as_secs_f64(),
             judgement,
             rules: self.rules.clone(),

@@ -1,5 +1,6 @@
 //! Runs the workload as written on both sides of an A/B test, for all that is not speed.
 
+use cachebench_model::plan::Experiment;
 use std::time::{Duration, Instant};
 
 use crate::{RunError, StopFlag};
@@ -15,7 +16,7 @@ const SHORT: Duration = Duration::from_secs(3);
 const SHORT_REQUESTS: u64 = 100_000;
 
 /// The ordinary runner, with the caller's display of progress.
-pub type Runner<'a> = dyn FnMut(&Plan, &StopFlag) -> Result<Recording, RunError> + 'a;
+pub type Runner<'a> = dyn FnMut(&Experiment, &StopFlag) -> Result<Recording, RunError> + 'a;
 
 /// How the whole runs are made and judged.
 pub struct Whole<'a, 'r> {
@@ -30,7 +31,7 @@ pub struct Whole<'a, 'r> {
 fn needs_its_time(plan: &Plan) -> bool {
     let may_lose_keys = plan.capacity != Capacity::AsConfigured
         || plan.target.is_external()
-        || plan.all_directives().any(|one| one.name == "maxmemory")
+        || plan.directives.iter().any(|one| one.name == "maxmemory")
         || plan.key_traffic.is_some()
         || plan.loads().any(|load| load.ttl != Ttl::None);
     !plan.expect.is_empty()
@@ -45,8 +46,8 @@ fn needs_its_time(plan: &Plan) -> bool {
 }
 
 /// Returns both plans with their last phases cut short, if these are long and mainly there to be timed.
-pub(super) fn shortened(mut plans: [Plan; 2]) -> [Plan; 2] {
-    if plans.iter().flat_map(Plan::own_plans).any(needs_its_time) {
+pub(super) fn shortened(mut plans: [Experiment; 2]) -> [Experiment; 2] {
+    if plans.iter().flat_map(Experiment::plans).any(needs_its_time) {
         return plans;
     }
     let is_long = |load: &Load| {
@@ -75,9 +76,10 @@ pub(super) fn shortened(mut plans: [Plan; 2]) -> [Plan; 2] {
             SHORT.as_secs()
         ));
     };
-    for plan in &mut plans {
-        plan.change_all(shorten);
-    }
+    plans
+        .iter_mut()
+        .flat_map(Experiment::plans_mut)
+        .for_each(shorten);
     plans
 }
 
@@ -92,7 +94,7 @@ pub(super) fn length_factor(written: PhaseEnd, run: PhaseEnd, elapsed_s: f64) ->
 /// Runs both plans, and repeats that with other seeds while chance may explain a worse figure. This may take half of the `time_limit`,
 /// which is then reduced by the time taken.
 pub(super) fn run_both(
-    [baseline, candidate]: [&Plan; 2],
+    [baseline, candidate]: [&Experiment; 2],
     (rules, time_limit): (&Rules, &mut Option<Duration>),
     Whole {
         runner,
@@ -102,7 +104,7 @@ pub(super) fn run_both(
     interrupt: &StopFlag,
 ) -> Result<(), RunError> {
     // The limit is that of the comparison. Objectives are always checked.
-    if !candidate.expect.is_empty() {
+    if !candidate.first().expect.is_empty() {
         completed(
             runs.candidate.insert(runner(candidate, interrupt)?),
             "candidate",
@@ -124,9 +126,9 @@ pub(super) fn run_both(
 }
 
 fn rounds(
-    [baseline, candidate]: [&Plan; 2],
+    [baseline, candidate]: [&Experiment; 2],
     rules: &Rules,
-    run: &mut dyn FnMut(&Plan) -> Result<Recording, RunError>,
+    run: &mut dyn FnMut(&Experiment) -> Result<Recording, RunError>,
     (runs, have_failed): (&mut WholeRuns, &dyn Fn(&WholeRuns) -> bool),
 ) -> Result<(), RunError> {
     let now = match &runs.candidate {
@@ -134,7 +136,7 @@ fn rounds(
         None => runs.candidate.insert(run(candidate)?).clone(),
     };
     completed(&now, "candidate")?;
-    let mut complete = |plan: &Plan, side: &str| {
+    let mut complete = |plan: &Experiment, side: &str| {
         let recording = run(plan)?;
         completed(&recording, side).map(|()| recording)
     };
@@ -142,9 +144,10 @@ fn rounds(
     while runs.wants_more() && !has_failures(runs, have_failed) {
         let [baseline, candidate] = [baseline, candidate].map(|plan| {
             let mut plan = plan.clone();
-            plan.change_all(|own| {
-                (own.seed, own.repeat) = (own.seed.wrapping_add(runs.seeds() as u64), 1)
-            });
+            for own in plan.plans_mut() {
+                own.seed = own.seed.wrapping_add(runs.seeds() as u64);
+                own.repeat = 1;
+            }
             plan
         });
         runs.add(
@@ -184,7 +187,7 @@ mod tests {
             let text = format!("keys: 9\n{settings}\nphases: [ save, read: {{ for: {length} }} ]");
             let plan = cachebench_workload::parse(&text).unwrap();
             let [short, _] = shortened([plan.clone(), plan.clone()]);
-            short.phases != plan.phases
+            short.first().phases != plan.first().phases
         };
         assert!(is_shortened("", "180s"));
         assert!(!is_shortened("", "10s"));

@@ -345,7 +345,7 @@ fn a_busy_machine_is_blamed_only_for_what_its_delays_explain() {
     let yaml =
         "keys: { count: 9 }\nphases: [ mix: { operations: get, rate: { highest: p99 < 500ms } } ]";
     let plan = cachebench_workload::parse(yaml).unwrap();
-    let search = plan.search("mix").unwrap();
+    let search = plan.first().search("mix").unwrap();
     for (service_us, limit) in [(499_000, Limit::Machine), (2_000_000, Limit::Server)] {
         let record = PhaseRecord {
             name: "mix".to_owned(),
@@ -362,7 +362,7 @@ fn a_busy_machine_is_blamed_only_for_what_its_delays_explain() {
             ..PhaseRecord::default()
         };
         let timeline = served(1.0, |_| 5000.0, |_| 5000.0).timeline;
-        let trial = Judge::new(&plan, search).trial(
+        let trial = Judge::new(plan.first(), search).trial(
             (Purpose::Search, 5000.0),
             search.trial,
             record,
@@ -429,10 +429,10 @@ fn a_miss_is_blamed_on_its_cause() {
             Some(Limit::Machine),
         ),
     ];
-    let search = plan.search("mix").unwrap();
+    let search = plan.first().search("mix").unwrap();
     for (index, (record, capacity, missed)) in cases.into_iter().enumerate() {
         let timeline = served(1.0, |_| 5000.0, |_| capacity).timeline;
-        let trial = Judge::new(&plan, search).trial(
+        let trial = Judge::new(plan.first(), search).trial(
             (Purpose::Search, 5000.0),
             search.trial,
             record,

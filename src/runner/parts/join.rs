@@ -3,6 +3,7 @@
 //! Part 1 opens a session, in which every part writes who it is. When all are there, part 1 compares them and decides for
 //! all whether the run can begin. Parts may start in any order, also before the meeting server.
 
+use cachebench_model::plan::Experiment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::thread;
@@ -53,10 +54,11 @@ enum Found {
 ///
 /// When the meeting server cannot be used, a part is missing, or the parts do not fit together.
 pub fn join(
-    plan: &Plan,
+    experiment: &Experiment,
     invitation: &Invitation<'_>,
     interrupt: &StopFlag,
 ) -> Result<Meeting, PartsError> {
+    let plan = experiment.first();
     let place = invitation.place;
     let run = place.run.clone().unwrap_or_else(|| plan.name.clone());
     let mut local = None;
@@ -76,7 +78,7 @@ pub fn join(
             nonce: nonce(),
             size: place.size,
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            workload: digest(plan),
+            workload: digest(experiment),
             measured: Measured::by(plan),
             workers: own_threads(plan, rank, place.size, invitation.workers),
             round_trip_us: clock.round_trip_us(),
@@ -477,22 +479,17 @@ fn nonce() -> String {
 }
 
 /// Returns a hash of the workload, which is the same on every machine.
-fn digest(plan: &Plan) -> String {
-    let each: Vec<String> = plan.own_plans().iter().map(digest_of_one).collect();
-    match each.as_slice() {
-        [only] => only.clone(),
-        _ => hash(&each),
-    }
+fn digest(experiment: &Experiment) -> String {
+    let each = experiment
+        .plans()
+        .map(|plan| serde_json::to_string(&plan.clone().on_any_machine()).unwrap_or_default());
+    hash(&each.collect::<Vec<_>>())
 }
 
 fn hash(value: &impl Hash) -> String {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     format!("{:016x}", hasher.finish())
-}
-
-fn digest_of_one(plan: &Plan) -> String {
-    hash(&serde_json::to_string(&plan.clone().on_any_machine()).unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -505,7 +502,7 @@ mod tests {
         let digest_of = |file: &str, hash: &str| {
             let yaml = format!("phases: [ replay: {{ file: {file}, format: ids }} ]");
             let mut plan = cachebench_workload::parse(&yaml).unwrap();
-            let Action::Load(load) = &mut plan.phases[0].action else {
+            let Action::Load(load) = &mut plan.variants[0].plan.phases[0].action else {
                 panic!("a replay")
             };
             load.recorded.as_mut().unwrap().content = Some(TraceContent {

@@ -11,7 +11,7 @@ use cachebench_loadgen::durability::journal;
 use cachebench_loadgen::durability::lost_writes;
 use cachebench_loadgen::durability::possible::Circumstances;
 use cachebench_loadgen::journal::Journal;
-use cachebench_model::plan::{Client, CountingKey, Operation};
+use cachebench_model::plan::{CountingKey, Operation};
 use cachebench_targets::{Removals, TargetError};
 use cachebench_traffic::KeyNames;
 use cachebench_traffic::survival::score_with_expiry;
@@ -122,7 +122,9 @@ impl Run<'_> {
             survival: &survival,
         });
         state.repetition.survival = Some(survival);
-        self.warn(evictions::look_at(self.plan, &state.repetition));
+        if self.variants.len() == 1 {
+            self.warn(evictions::look_at(self.plan, &state.repetition));
+        }
     }
 
     /// Reads all keys with acknowledged writes, and adds the lost and the repeated writes to the recording.
@@ -181,14 +183,10 @@ impl Run<'_> {
         let answers = state.server.read_cells(&questions, self.interrupt);
         let answers =
             answers.map_err(|fault| self.fault(state, "check for lost writes", &fault))?;
-        let variant = self.plan.variants.get(state.variant);
         let is_memcached = self.plan.is_on_memcached();
         let circumstances = Circumstances {
             evicts,
-            repeats: matches!(
-                variant.map(|one| self.plan.client_of(one)),
-                Some(Client::Library(_))
-            ),
+            repeats: !self.plan.client.is_plain(),
             may_count_higher: state.had_keys || is_memcached,
             ttl_error: if is_memcached {
                 TTL_ERROR_OF_MEMCACHED

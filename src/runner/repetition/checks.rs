@@ -8,12 +8,10 @@ use crate::{Run, RunEnd, evictions, warnings};
 use cachebench_model::plan::{Capacity, Directive, Phase};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_targets::Info;
-use cachebench_targets::calibrate_maxmemory::directives;
 use cachebench_targets::is_common_policy;
 use cachebench_targets::memory_overhead::MemoryOverhead;
 use cachebench_verdicts::assumed_rate;
 use cachebench_workload::POLICY;
-use cachebench_workload::nominal_rate;
 
 use super::RepetitionState;
 
@@ -22,9 +20,9 @@ impl Run<'_> {
     pub(crate) fn try_policies(&mut self) -> Result<(), RunEnd> {
         let mut tried = BTreeSet::new();
         for variant in 1..self.variants.len() {
-            self.use_plan_of(variant);
-            let own = directives(self.plan, self.plan.variants.get(variant));
-            let target = self.plan.target_of(self.plan.variants.get(variant));
+            self.select(variant);
+            let own = self.plan.directives.clone();
+            let target = self.plan.cache_target();
             let Some(policy) = own
                 .iter()
                 .rfind(|directive| directive.name == POLICY)
@@ -48,7 +46,6 @@ impl Run<'_> {
                 launched => drop(launched?),
             }
         }
-        self.use_plan_of(0);
         Ok(())
     }
 
@@ -87,7 +84,7 @@ impl Run<'_> {
 
     /// Warns if the server rejected writes because of an eviction policy that the workload did not choose.
     pub(super) fn look_at_policy(&mut self, state: &RepetitionState) {
-        let own = directives(self.plan, self.plan.variants.get(state.variant));
+        let own = &self.plan.directives;
         let mut phases = state.repetition.phases.iter();
         if own.iter().any(|one| one.name == POLICY)
             || self.plan.is_on_memcached()
@@ -96,8 +93,7 @@ impl Run<'_> {
             return;
         }
         let policy = self
-            .server
-            .as_ref()
+            .server()
             .and_then(|server| server.configuration.get(POLICY));
         let label = self.label(state.variant);
         let told = warnings::unchosen_policy(policy, &self.plan.target);
@@ -109,8 +105,7 @@ impl Run<'_> {
         let (label, after) = (self.label(state.variant), info_if_evicting(state));
         let told = warnings::saved(before, &after);
         self.warn(warnings::about_keys(Kind::SavedMeanwhile, &label, told));
-        let own = directives(self.plan, self.plan.variants.get(state.variant));
-        let told = evictions::lazy_freeing(&own, before, &after);
+        let told = evictions::lazy_freeing(&self.plan.directives, before, &after);
         self.warn(warnings::about_keys(Kind::LazyEviction, &label, told));
     }
 
@@ -151,11 +146,8 @@ impl Run<'_> {
 
     /// Says where the results depend on an assumed rate. A gate can still compare them, because both runs assume the same.
     pub(super) fn look_at_rate(&mut self, state: &RepetitionState) {
-        let variant = self.plan.variants.get(state.variant);
-        if let (Some(variant), Some(rate)) =
-            (variant, nominal_rate::of_variant(self.plan, state.variant))
-        {
-            let effects = assumed_rate::effects(self.plan, variant, &state.repetition, rate);
+        if let Some(rate) = self.plan.nominal_rate {
+            let effects = assumed_rate::effects(self.plan, &state.repetition, rate);
             self.warn(effects.iter().map(|text| Warning::remark(text)));
         }
     }
@@ -177,9 +169,12 @@ impl Run<'_> {
             .fold(0.0, f64::max);
         let virtual_age = state.server.virtual_age();
         let last = state.repetition.samples.last();
-        let configured = self.server.iter().flat_map(|server| &server.configuration);
+        let configured = self
+            .server()
+            .into_iter()
+            .flat_map(|server| &server.configuration);
         let configured = configured.map(|(name, value)| Directive::new(name, value));
-        let own = directives(self.plan, self.plan.variants.get(state.variant));
+        let own = self.plan.directives.clone();
         let warnings = warnings::LruClockCheck {
             variant: &label,
             directives: &configured.chain(own).collect::<Vec<_>>(),

@@ -11,7 +11,7 @@ use std::time::Instant;
 use super::End;
 use crate::{Event, Observer, Run, RunEnd, RunError};
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 use cachebench_model::recording::records::Server;
 use cachebench_model::recording::warning::Warning;
 use cachebench_support::system;
@@ -20,7 +20,7 @@ use cachebench_traces::Traces;
 
 /// What a thread needs to run a repetition.
 struct Task<'a> {
-    plan: &'a Plan,
+    experiment: &'a Experiment,
     traces: &'a Traces,
     variant: usize,
     number: u32,
@@ -49,11 +49,10 @@ impl Run<'_> {
     ) -> Result<(), RunEnd> {
         let (mut tasks, mut inboxes) = (Vec::new(), Vec::new());
         for (position, (variant, number)) in (0..).zip(order) {
-            self.use_plan_of(variant);
             let ((sender, inbox), maxmemory_bytes) =
                 (channel(), self.maxmemory_bytes.get(&variant).copied());
             tasks.push(Task {
-                plan: self.plan,
+                experiment: self.experiment,
                 traces: self.traces,
                 variant,
                 number,
@@ -112,7 +111,6 @@ impl Run<'_> {
 
     /// Passes on the events of a repetition until it has ended, and adds it to the recording.
     fn follow(&mut self, variant: usize, inbox: &Receiver<Message>) -> Result<(), RunEnd> {
-        self.use_plan_of(variant);
         self.begun += 1;
         loop {
             // The channel closes early only after a panic, which the end of the threads' scope passes on.
@@ -144,7 +142,7 @@ impl Run<'_> {
         {
             phase.concurrent = true;
         }
-        self.server = self.server.take().or(server);
+        self.servers.extend(server.map(|server| (0, server)));
         self.warn(warnings);
         self.keep(variant, repetition);
         stop
@@ -153,14 +151,18 @@ impl Run<'_> {
 
 impl Task<'_> {
     fn run(mut self, began: Instant, stop: &StopFlag) {
-        let mut run = Run::new(self.plan, self.traces, &mut self.relay, stop);
+        let mut run = Run::new(self.experiment, self.traces, &mut self.relay, stop);
         (run.began, run.begun, run.describes_server) = (began, self.position, self.position == 0);
         run.judges_speed = false;
         run.may_batch = true;
         run.maxmemory_bytes
             .extend(self.maxmemory_bytes.map(|bytes| (self.variant, bytes)));
         let end = run.repetition(self.variant, self.number);
-        let ended = Box::new((end, std::mem::take(&mut run.warnings), run.server.take()));
+        let ended = Box::new((
+            end,
+            std::mem::take(&mut run.warnings),
+            run.servers.remove(&0),
+        ));
         drop(run);
         self.relay.send(Message::Ended(ended));
     }
@@ -296,7 +298,7 @@ repeat: 2";
         let inboxes = [1, 0].map(|variant| {
             let (sender, inbox) = channel();
             let task = Task {
-                plan: &plan,
+                experiment: &plan,
                 traces: &Traces::default(),
                 variant,
                 number: 0,

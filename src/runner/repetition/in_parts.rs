@@ -103,15 +103,16 @@ impl Run<'_> {
         variant: usize,
         number: u32,
     ) -> Result<RepetitionState, RunEnd> {
+        self.select(variant);
         let mut server = RunningTarget::attach_to(self.plan, self.interrupt)
             .map_err(|error| self.stop(error))?;
         self.measure_round_trip(Some(&mut server));
-        if self.server.is_none() {
+        if self.server().is_none() {
             let described = server
                 .identify(&self.plan.target)
                 .map_err(|error| self.stop(error))?;
             self.observer.on(Event::Connected { server: &described });
-            self.server = Some(described);
+            self.servers.insert(self.target, described);
         }
         self.announce(variant, number);
         let origin = self.meet(0)?.unwrap_or_else(Instant::now);

@@ -3,7 +3,6 @@
 use cachebench_loadgen::{Job, Limits, LoadError, TraceReplay};
 use cachebench_model::plan::{Client, Load, Phase, Plan, Threads};
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
-use cachebench_workload::nominal_rate;
 
 use super::state::RepetitionState;
 use cachebench_traces::Traces;
@@ -19,8 +18,7 @@ pub(crate) fn jobs<'a>(
     let loads = loads.filter_map(|(number, phase)| Some((number, phase.load()?)));
     let jobs = loads.map(|(number, load)| job(plan, state, number, load));
     let mut jobs: Vec<Job<'_>> = jobs.collect();
-    let variant = plan.variants.get(state.variant);
-    if let Some(Client::Library(library)) = variant.map(|variant| plan.client_of(variant)) {
+    if let Client::Library(library) = &plan.client {
         jobs.iter_mut().for_each(|job| job.send_with(library));
     }
     jobs
@@ -42,10 +40,7 @@ pub(crate) fn job<'a>(
     // With the keys of an earlier trial, a trial would have too many hits.
     let draws = u64::from(state.number) + (state.trial << 32);
     let mut virtual_time = state.server.virtual_time_of(plan);
-    if let Some((time, rate)) = virtual_time
-        .as_mut()
-        .zip(nominal_rate::of_variant(plan, state.variant))
-    {
+    if let Some((time, rate)) = virtual_time.as_mut().zip(plan.nominal_rate) {
         time.nominal_rate = plan.key_fill(index).map_or(rate, |fill| fill.nominal_rate);
     }
     Job {

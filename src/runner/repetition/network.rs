@@ -31,6 +31,7 @@ impl<'a> Run<'a> {
         let round_trip = self.round_trip()?;
         let is_distant = self.plan.target.is_external() && round_trip.as_secs_f64() >= DISTANT_S;
         is_distant.then_some(Distance {
+            runs: self.experiment.runs(),
             plan: self.plan,
             round_trip,
         })
@@ -66,25 +67,19 @@ impl<'a> Run<'a> {
         let mut farthest = None;
         let mut length_s = 0.0;
         let mut has_batches = false;
-        let _ = self.with_each_plan(|run| {
-            run.measure_round_trip(None);
-            if let Some(distance) = run.distance() {
-                run.warn(
-                    distance
-                        .plan
-                        .expect
-                        .iter()
-                        .filter_map(|goal| distance.out_of_reach(goal)),
-                );
+        for variant in 0..self.variants.len() {
+            self.select(variant);
+            self.measure_round_trip(None);
+            if let Some(distance) = self.distance() {
+                let goals = distance.plan.own_expectations();
+                self.warn(goals.filter_map(|goal| distance.out_of_reach(goal)));
                 farthest = farthest.max(Some(distance.round_trip));
-                has_batches |= !run.judges_speed
-                    && (0..run.plan.phases.len())
-                        .any(|index| run.batch(index, distance.highest_limit()).is_some());
-                // Each plan lists all variants, but has only its share of them.
-                length_s += distance.run_length_s(run.judges_speed) / run.all_plans().len() as f64;
+                has_batches |= !self.judges_speed
+                    && (0..self.plan.phases.len())
+                        .any(|index| self.batch(index, distance.highest_limit()).is_some());
+                length_s += distance.run_length_s(self.judges_speed);
             }
-            Ok::<_, ()>(())
-        });
+        }
         if let Some(round_trip) = farthest {
             self.observer
                 .observer

@@ -235,7 +235,7 @@ impl Run<'_> {
 
     /// See [`needs_one_core`]. All variants are measured alike, so the plan of each must allow it.
     pub(super) fn takes_turns(&self) -> bool {
-        let mut plans = self.all_plans().into_iter();
+        let mut plans = self.experiment.plans();
         plans.all(|plan| needs_one_core(plan, !self.judges_speed))
     }
 
@@ -279,9 +279,8 @@ impl Run<'_> {
             driven.began_ns,
             driven.ended_ns,
         ));
-        let variant = self.plan.variants.get(state.variant);
         // With a client library, failed and slow requests are the results that the user wants.
-        let is_plain = variant.is_none_or(|variant| self.plan.client_of(variant).is_plain());
+        let is_plain = self.plan.client.is_plain();
         // If the run stopped itself, as when the server's free memory ran out, its error already explains the requests that were not sent.
         if is_plain && !self.interrupt.has_run_ended() {
             self.warn(self.phase_warnings(&self.label(state.variant), &record));
@@ -325,8 +324,7 @@ impl Run<'_> {
 
     /// Adds the outages to the recording, even if a phase failed.
     pub(super) fn record_outages(&self, state: &mut RepetitionState) {
-        let variant = self.plan.variants.get(state.variant);
-        let outages = if let Some(application) = self.plan.application_of(variant) {
+        let outages = if let Some(application) = &self.plan.application {
             state
                 .repetition
                 .application_outages(application.objective.as_secs_f64())

@@ -111,6 +111,7 @@ impl Run<'_> {
                 .iter()
                 .for_each(|other| other.sampling.watch.hold(is_held))
         });
+        self.select(one.state.variant);
         self.begun = one.begun;
         self.observer.is_muted = !one.is_announced;
         hold(true);

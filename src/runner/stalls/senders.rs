@@ -100,7 +100,7 @@ mod tests {
     fn own() -> OwnCommands {
         let text =
             "target: redis://localhost\nkeys: 9\nphases: [ mix: { operations: get, for: 1s } ]";
-        OwnCommands::of(&cachebench_workload::parse(text).unwrap())
+        OwnCommands::of(cachebench_workload::parse(text).unwrap().first())
     }
 
     #[test]

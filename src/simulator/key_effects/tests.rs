@@ -5,7 +5,7 @@ use crate::request::Kind;
 
 fn effects(yaml: &str) -> KeyEffects {
     KeyEffects::of(
-        &cachebench_workload::parse(yaml).unwrap(),
+        cachebench_workload::parse(yaml).unwrap().first(),
         Some(ServerMemory::Redis70),
     )
 }

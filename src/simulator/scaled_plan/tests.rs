@@ -10,12 +10,18 @@ use cachebench_model::server_memory::ServerMemory;
 fn caches(yaml: &str) -> (Plan, Vec<CacheSetting>) {
     let plan = cachebench_workload::parse(yaml).unwrap();
     let settings = variants::of_workload(&plan, Some(ServerMemory::Redis82)).unwrap();
-    (plan, settings)
+    (plan.first().clone(), settings)
 }
 
 fn simulated(yaml: &str, share: f64) -> VariantRecord {
     let (plan, settings) = caches(yaml);
-    let recording = simulate(&plan, &Default::default(), &settings, share, Vec::new());
+    let recording = simulate(
+        &plan.into(),
+        &Default::default(),
+        &settings,
+        share,
+        Vec::new(),
+    );
     recording.unwrap().variants.remove(0)
 }
 

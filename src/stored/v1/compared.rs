@@ -3,8 +3,8 @@
 
 use serde_json::{Value, json};
 
-use super::json::{set, take};
 use super::{notes, plan};
+use crate::json::{set, take};
 
 /// No release has run more variants. Each plan is a copy of the first, so a small file could otherwise take all memory.
 const PLANS_MAX: usize = 256;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::json::{each, items, set};
+use crate::json::{each, items, set};
 
 /// The first behaviour in which `{field}` and `{member}` name the elements that `set` stores.
 const STORED_ELEMENTS_SINCE: u64 = 7;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::json::set;
+use crate::json::set;
 use cachebench_support::url::{Url, decoded_or_literal, host_and_port};
 
 pub(super) fn migrate(endpoint: &mut Value) {

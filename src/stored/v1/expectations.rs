@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::json::{set, take};
+use crate::json::{set, take};
 
 /// Version 1 has the operations of this phase in the place of each metric that only the text of the expectation names.
 const PHASE_IN_TEXT: u32 = u32::MAX;

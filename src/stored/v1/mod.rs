@@ -7,7 +7,6 @@ mod compared;
 mod early_releases;
 mod endpoint;
 mod expectations;
-mod json;
 mod notes;
 mod outages;
 mod plan;
@@ -18,14 +17,14 @@ mod warnings;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use json::{each, items, set, take};
+use crate::json::{each, items, set, take};
 
 pub(crate) const SCHEMA: &str = "cachebench.recording/1";
 
 /// A recording of version 2, as JSON.
 pub(crate) struct Migrated {
     /// The recording with empty lists of repetitions.
-    pub(crate) head: String,
+    pub(crate) head: Value,
     /// The repetitions of each variant.
     pub(crate) repetitions: Vec<Vec<String>>,
 }
@@ -84,7 +83,6 @@ pub(crate) fn migrate(text: &[u8]) -> serde_json::Result<Migrated> {
         repetitions_by_cell.push(cell.repetitions);
     }
     let mut head = Value::Object(file.others);
-    set(&mut head, "schema", "cachebench.recording/2");
     set(&mut head, "cells", cells);
     warnings::migrate(&mut head);
     if let Some(plan) = head.get_mut("plan") {
@@ -101,10 +99,7 @@ pub(crate) fn migrate(text: &[u8]) -> serde_json::Result<Migrated> {
             .map(|repetition| repetition.into_json(is_embedded));
         repetitions.push(texts.collect::<Result<_, _>>()?);
     }
-    Ok(Migrated {
-        head: head.to_string(),
-        repetitions,
-    })
+    Ok(Migrated { head, repetitions })
 }
 
 /// Version 1 has four results of a phase as the hits and misses of key spaces with names that no key space can have.

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::json::{each, push, set, take, take_list};
 use super::{expectations, unknown};
+use crate::json::{each, push, set, take, take_list};
 
 const SETS: &str = "the workload sets `";
 const EVICT: &str = "the run has the permission `evict`";

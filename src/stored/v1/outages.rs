@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::json::{each, set, take};
+use crate::json::{each, set, take};
 
 /// The codes of the errors with which a server refuses only writes.
 const REFUSALS: [&str; 3] = ["READONLY", "NOREPLICAS", "MISCONF"];

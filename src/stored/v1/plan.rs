@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::json::{each, items, push, set, take, take_list};
 use super::{endpoint, expectations, notes, traces, unknown};
+use crate::json::{each, items, push, set, take, take_list};
 
 /// The lists that have one item for each phase, with the option of the phase that they hold.
 const OPTIONS_BY_PHASE: [(&str, &str); 3] = [

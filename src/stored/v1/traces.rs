@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::json::{each, set, take, take_list};
+use crate::json::{each, set, take, take_list};
 
 const AND: &str = " + ";
 const TRACE: &str = "/action/load/recorded";

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::json::set;
+use crate::json::set;
 
 /// The path of a part, in which `*` stands for each item or field, and the fields that such a part has in version 1.
 type Part = (&'static str, &'static [&'static str]);

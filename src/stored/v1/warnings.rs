@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::json::{each, push, set, take, take_list};
+use crate::json::{each, push, set, take, take_list};
 
 /// The kinds that decide something, each with words that only its sentence has.
 const KNOWN: [(&str, &str); 3] = [

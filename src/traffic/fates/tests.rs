@@ -8,7 +8,7 @@ const SECOND: u64 = 1_000_000;
 fn fates(keys: u64, sight: Sight) -> KeyFates {
     let yaml = format!("keys: {{ count: {keys} }}\nphases: [ read ]\nsurvival: true");
     let mut fates = KeyFates::new(
-        &cachebench_workload::parse(&yaml).unwrap(),
+        cachebench_workload::parse(&yaml).unwrap().first(),
         sight,
         Vec::new(),
     );

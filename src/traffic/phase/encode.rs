@@ -695,7 +695,7 @@ mod tests {
             yaml.replace(", ttl: 1h", "")
         };
         let plan = workload::parse(&yaml).unwrap();
-        match &plan.phases[0].action {
+        match &plan.first().phases[0].action {
             Action::Load(load) => load.operations[0].clone(),
             Action::Pause(_) => panic!("a load was asked for"),
         }
@@ -725,9 +725,9 @@ mod tests {
         for (command, further) in commands {
             let yaml = "keys: { count: 9, name: 'key:{i:012}' }\nvalues: { fixed: 3b }\nphases: [ save: {} ]";
             let plan = workload::parse(yaml).unwrap();
-            let values = ValueGenerator::new(&plan.values, 1);
+            let values = ValueGenerator::new(&plan.first().values, 1);
             let encoder = Encoder::new(
-                KeyNames::new(&plan.keys),
+                KeyNames::new(&plan.first().keys),
                 values,
                 Ttl::None,
                 &[operation(command)],
@@ -765,8 +765,8 @@ mod tests {
             workload::parse("keys: { count: 9 }\nvalues: { fixed: 200b }\nphases: [ save: {} ]")
                 .unwrap();
         let (names, values) = (
-            KeyNames::new(&plan.keys),
-            ValueGenerator::new(&plan.values, 1),
+            KeyNames::new(&plan.first().keys),
+            ValueGenerator::new(&plan.first().values, 1),
         );
         let second = Ttl::After(Duration::from_secs(1));
         let encoder = Encoder::new(

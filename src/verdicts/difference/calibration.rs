@@ -8,7 +8,7 @@ use super::runs::Side;
 
 /// The difference that a cache would show if it were off by the calibration's tolerance.
 pub(super) fn margin(selector: Selector<'_>, sides: [Side<'_>; 2]) -> Option<f64> {
-    let [a, b] = sides.map(|side| side.run.plan.of_label(&side.variant.label));
+    let [a, b] = sides.map(|side| side.run.plan_of(&side.variant.label));
     let (Capacity::Keys(keys), true) = (a.capacity, a.capacity == b.capacity) else {
         return None;
     };

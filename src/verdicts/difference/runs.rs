@@ -93,7 +93,8 @@ pub struct Measured<'a> {
 impl<'a> Measured<'a> {
     /// Returns `None` if one of the `sides` has no value.
     pub fn of(metric: Metric<'a>, sides: [Side<'a>; 2]) -> Option<Self> {
-        let has_same_seed = sides[0].run.plan.seed == sides[1].run.plan.seed && !metric.is_speed;
+        let has_same_seed =
+            sides[0].run.first_plan().seed == sides[1].run.first_plan().seed && !metric.is_speed;
         // Only repetitions with the same number have the same seed.
         let [before, now] = sides.map(|side| side.variant.repetitions.len());
         let used = if has_same_seed {
@@ -181,7 +182,7 @@ impl<'a> Measured<'a> {
     /// The part of the change that was traded for another metric, in either direction.
     fn traded(&self) -> f64 {
         let [better_side, worse_side] = self.in_order();
-        let plans = [better_side, worse_side].map(|side| &side.run.plan);
+        let plans = [better_side, worse_side].map(|side| side.run.first_plan());
         let pairs = better_side.variant.repetitions.iter();
         let pairs: Vec<_> = pairs.zip(&worse_side.variant.repetitions).collect();
         let is_trade = |(a, b): &&(&Repetition, &Repetition)| {
@@ -355,14 +356,14 @@ fn standard_deviation(metric: Selector<'_>, variant: &VariantRecord) -> Option<f
 
 /// The variation of all figures between the repetitions of `seeds`, in the form in which a recording keeps it.
 pub fn seed_variation(seeds: &Recording) -> Vec<SeedVariation> {
-    let figures = figures::of(&seeds.plan);
+    let figures = figures::of(seeds.first_plan());
     let of_variant = |(index, variant)| {
         figures.iter().filter_map(move |figure| {
             Some(SeedVariation {
                 variant: index,
                 figure: figure.name.clone(),
                 standard_deviation: standard_deviation(
-                    Selector::of(&seeds.plan, figure.metric)?,
+                    Selector::of(seeds.first_plan(), figure.metric)?,
                     variant,
                 )?,
             })
@@ -384,8 +385,9 @@ fn stored_variation(Side { run, variant }: Side<'_>, metric: Selector<'_>) -> Op
         .variants
         .iter()
         .position(|one| one.label == variant.label)?;
-    let mut figures = figures::of(&run.plan).into_iter();
-    let figure = figures.find(|figure| Selector::of(&run.plan, figure.metric) == Some(metric))?;
+    let mut figures = figures::of(run.first_plan()).into_iter();
+    let figure =
+        figures.find(|figure| Selector::of(run.first_plan(), figure.metric) == Some(metric))?;
     let mut all = run.seed_variation.iter();
     let stored = all.find(|one| one.variant == index && one.figure == figure.name)?;
     Some(stored.standard_deviation)
@@ -396,8 +398,7 @@ pub fn untimed(metric: Selector<'_>, sides: [Side<'_>; 2]) -> Option<Omission> {
     let scope = metric.phase().map_or(Scope::ALL, Scope::phase);
     let is_virtual = |side: &Side<'_>| {
         side.run
-            .plan
-            .of_label(&side.variant.label)
+            .plan_of(&side.variant.label)
             .target
             .has_virtual_clock()
     };
@@ -439,11 +440,13 @@ mod tests {
     /// A run with a repetition for each of the `values`, which are its hit ratios in percent and its thousands of replies per second.
     fn run(clock: ClockKind, values: &[f64]) -> Recording {
         let mut run = zipf_read();
-        run.plan = cachebench_workload::parse(
+        run.experiment = cachebench_workload::parse(
             "keys: 9\nphases: [save, mix: { operations: get, count: 9 }]",
         )
         .unwrap();
-        run.plan.target = Target::Embedded { clock };
+        for own in run.experiment.plans_mut() {
+            own.target = Target::Embedded { clock };
+        }
         let first = run.variants[0].repetitions.remove(0);
         let repetition = |value: &f64| {
             let mut repetition = first.clone();
@@ -460,7 +463,7 @@ mod tests {
         runs: [&Recording; 2],
         tolerance: Option<Amount>,
     ) -> Difference {
-        let metric = Metric::of(&runs[0].plan, Scope::phase("mix").metric(measure));
+        let metric = Metric::of(runs[0].first_plan(), Scope::phase("mix").metric(measure));
         let sides = runs.map(|run| Side {
             run,
             variant: &run.variants[0],

@@ -18,7 +18,7 @@ pub fn holds(p95_s: f64, failed_share: f64, objective_s: f64) -> bool {
 
 /// The findings are about the last phase with events, or else about the last measured one.
 pub(super) fn findings(recording: &Recording) -> Vec<Finding> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let has_run = |phase: &Phase| {
         let mut records = Scope::phase(&phase.name).phases(recording.repetitions());
         records.any(|record| record.application.is_some())
@@ -38,7 +38,12 @@ pub(super) fn findings(recording: &Recording) -> Vec<Finding> {
 
 /// A busy machine can only slow an application down, so only a miss is in doubt.
 fn objective(recording: &Recording, phase: &Phase) -> Option<Finding> {
-    let objective_s = recording.plan.application.as_ref()?.objective.as_secs_f64();
+    let objective_s = recording
+        .first_plan()
+        .application
+        .as_ref()?
+        .objective
+        .as_secs_f64();
     let scope = Scope::phase(&phase.name);
     let p95 = scope.metric(PhaseMeasure::LatencyPercentile(95.0));
     let (mut met, mut missed, mut inconclusive) = (Vec::new(), Vec::new(), Vec::new());
@@ -93,7 +98,7 @@ fn cheapest(recording: &Recording, scope: Scope<'_>, variants: &[usize]) -> Opti
 
 /// Finds for how long users were slowed down after the first event of a phase, which a percentile of the whole phase can hide.
 fn slowdown(recording: &Recording, index: usize) -> Option<Finding> {
-    let application = recording.plan.application.as_ref()?;
+    let application = recording.first_plan().application.as_ref()?;
     let events = application
         .events
         .iter()
@@ -115,6 +120,6 @@ fn slowdown(recording: &Recording, index: usize) -> Option<Finding> {
         Some(Summary::of(&times_s)?.mean)
     });
     values.sort_by(|a, b| a.value.total_cmp(&b.value));
-    let metric = Scope::phase(&recording.plan.phases[index].name).metric(P99);
+    let metric = Scope::phase(&recording.first_plan().phases[index].name).metric(P99);
     (!values.is_empty()).then(|| Finding::with(recording, metric, Conclusion::Slowdown, values))
 }

@@ -74,7 +74,7 @@ fn widest(findings: impl Iterator<Item = Finding>) -> Option<Finding> {
 /// Finds what the only event has done to the first of the `alike` metrics, if another of them was measured before it. The second
 /// finding has the values before the event.
 pub(super) fn change(recording: &Recording, alike: &[Selector<'_>]) -> Option<[Finding; 2]> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let ([event], AnyMetric::Phase(phase, part, measure)) =
         (&plan.events[..], alike.first()?.in_plan(plan)?)
     else {

@@ -264,8 +264,8 @@ impl Finding {
             doubts.push(Doubt::BusyMachine { share });
         }
         Self {
-            metric: metric.name(&recording.plan),
-            about: metric.in_plan(&recording.plan),
+            metric: metric.name(recording.first_plan()),
+            about: metric.in_plan(recording.first_plan()),
             conclusion,
             basis: Basis::of(recording),
             doubts,

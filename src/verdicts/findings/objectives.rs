@@ -4,6 +4,7 @@ use super::topic::Topic;
 use super::{Conclusion, Finding, ranking};
 use crate::difference::chance;
 use crate::gate::expectations::verdict;
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::metric::FigureKind;
 use cachebench_model::plan::{Better, Comparison, Expectation, Plan, Side};
 use cachebench_model::recording::metric::Selector;
@@ -35,32 +36,37 @@ pub fn all(plan: &Plan) -> impl Iterator<Item = Objective<'_>> {
 
 /// Returns the metric of the first measured objective about one of the `topics`.
 pub(super) fn first<'a>(recording: &'a Recording, topics: &[Topic]) -> Option<Selector<'a>> {
-    let mut metrics = all(&recording.plan).map(|(_, metric)| metric);
+    let mut metrics = all(recording.first_plan()).map(|(_, metric)| metric);
     metrics.find(|metric| {
         topics.contains(&Topic::of(*metric)) && ranking::is_measured(recording, *metric)
     })
 }
 
 /// Returns the objectives of all variants. A miss of speed can be inconclusive, so those about speed are left to the list of checks.
-pub fn shared(plan: &Plan) -> Vec<Objective<'_>> {
+pub fn shared(experiment: &Experiment) -> Vec<Objective<'_>> {
     let is_shared = |(expectation, metric): &Objective<'_>| {
-        expectation.variants.len() == plan.variants.len()
+        experiment.plans().all(|plan| plan.must_meet(expectation))
             && metric.definition().kind != FigureKind::Speed
     };
-    all(plan).filter(is_shared).collect()
+    all(experiment.first()).filter(is_shared).collect()
 }
 
 /// A variant that has refused writes meets none, because that makes its figures look good.
 pub(super) fn are_met(recording: &Recording, objectives: &[Objective<'_>], variant: usize) -> bool {
     let holds = |(expectation, _): &Objective<'_>| {
-        verdict(&recording.plan, expectation, &recording.variants[variant]).held
+        verdict(
+            recording.first_plan(),
+            expectation,
+            &recording.variants[variant],
+        )
+        .held
     };
     chance::refused_writes(&recording.variants[variant]) == 0.0 && objectives.iter().all(holds)
 }
 
 /// Finds the variants that meet the [`shared`] objectives, if others do not.
 pub(super) fn met_by_some(recording: &Recording) -> Option<Finding> {
-    let objectives = shared(&recording.plan);
+    let objectives = shared(&recording.experiment);
     let (met, missed): (Vec<_>, Vec<_>) = (0..recording.variants.len())
         .partition(|variant| are_met(recording, &objectives, *variant));
     // That a variant has refused writes is told by itself, and says nothing about the objectives.

@@ -19,7 +19,7 @@ pub fn has_happened(recording: &Recording) -> bool {
 
 /// Returns the phases with events, and those that run in parallel with them.
 pub fn eventful(recording: &Recording) -> Vec<&Phase> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let numbered: Vec<_> = plan.phases.iter().enumerate().collect();
     // Sentinels and external clusters can fail over in a phase without planned events.
     let has_failed_over = |index: usize| {

@@ -33,7 +33,7 @@ pub fn measured(plan: &Plan) -> Vec<&Phase> {
 
 /// Returns `measure` in each measured phase that has a value of it.
 pub fn metrics(recording: &Recording, measure: PhaseMeasure) -> Vec<Selector<'_>> {
-    let phases = measured(&recording.plan).into_iter();
+    let phases = measured(recording.first_plan()).into_iter();
     let metrics = phases.map(|phase| Scope::phase(&phase.name).metric(measure));
     metrics
         .filter(|metric| ranking::is_measured(recording, *metric))

@@ -4,7 +4,7 @@ use super::{Conclusion, Doubt, Finding, Group, Grouping, Value, each_variant, re
 use crate::difference::{self, chance};
 use crate::gate::exact::is_simulated;
 use cachebench_model::plan::Better;
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::{RunMeasure, Topic};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
@@ -136,13 +136,8 @@ pub fn is_varied_load(dimension: &Dimension) -> bool {
 
 /// What makes the tasks of the variants with these `values` unequal. That the largest cache has the most hits is no news.
 fn grouping(recording: &Recording, metric: Selector<'_>, values: &[Value]) -> Option<Grouping> {
-    if recording
-        .plan
-        .matrix()
-        .dimensions
-        .iter()
-        .any(is_varied_load)
-    {
+    let experiment = &recording.experiment;
+    if experiment.compares_loads() && experiment.dimensions().iter().any(is_varied_load) {
         return Some(Grouping::Load);
     }
     let has_sizes = is_simulated(recording) || varies(recording, |name| name == "maxmemory");
@@ -246,7 +241,7 @@ pub fn rank(recording: &Recording, metric: Selector<'_>) -> Finding {
 
 /// Divides the `values` by their size or load. Those of each group keep their order.
 fn groups(recording: &Recording, by: Grouping, values: &[Value]) -> Vec<Vec<Value>> {
-    let load = |variant: usize| recording.plan.matrix().label(variant, is_varied_load);
+    let load = |variant: usize| recording.experiment.label(variant, is_varied_load);
     let key = |one: &Value| match by {
         Grouping::Size => room(&recording.variants[one.variant]),
         Grouping::Load => (0..one.variant)

@@ -16,7 +16,7 @@ pub struct Answer {
 /// A workload with sizes and objectives asks for the smallest size, and otherwise about the metrics in its `answer`. Without these, the
 /// topic follows from what its variants vary and from what has happened.
 pub fn answer(recording: &Recording) -> Answer {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let mut named: Vec<_> = plan
         .answer_metrics()
         .filter_map(|metric| Selector::of(plan, metric))
@@ -130,9 +130,9 @@ mod tests {
             "keys: 9\nphases: [ save, read, flood ]\nsurvival: {{ groups: {{ read: 0..3 }} }}\n{setting}"
         );
         let own = cachebench_workload::parse(&yaml).unwrap();
-        (recording.plan.answer, recording.plan.expect) = (own.answer, own.expect);
-        for objective in &mut recording.plan.expect {
-            objective.variants = (0..recording.variants.len()).collect();
+        for plan in recording.experiment.plans_mut() {
+            plan.answer.clone_from(&own.first().answer);
+            plan.expect.clone_from(&own.first().expect);
         }
         recording
     }
@@ -180,7 +180,7 @@ mod tests {
     fn a_single_run_is_answered_with_its_last_phase() {
         let mut recording = fixture::zipf_read();
         let yaml = "keys: 9\nphases: [ read: { name: cold, keys: 0..5 }, mix: { operations: get, count: 9 } ]";
-        recording.plan = cachebench_workload::parse(yaml).unwrap();
+        recording.experiment = cachebench_workload::parse(yaml).unwrap();
         for repetition in &mut recording.variants[0].repetitions {
             repetition.phases[0] = repetition.phases[1].clone();
             repetition.phases[0].name = "cold".to_owned();

@@ -4,7 +4,7 @@ use super::objectives::{self, Objective};
 use super::ranking::{self, room};
 use super::topic::Topic;
 use super::{Basis, Conclusion, Doubt, Finding};
-use cachebench_model::plan::compared::{Dimension, SEPARATOR};
+use cachebench_model::plan::experiment::{Dimension, SEPARATOR};
 use cachebench_model::plan::metric::FigureKind;
 use cachebench_model::plan::{Capacity, Expectation};
 use cachebench_model::recording::metric::Selector;
@@ -25,13 +25,14 @@ pub fn is_search(recording: &Recording) -> bool {
 
 /// Returns the size that the workload asks for. A number of keys is one size, whatever limits were calibrated for it.
 pub fn size(recording: &Recording, variant: usize) -> u64 {
-    let (plan, record) = (&recording.plan, &recording.variants[variant]);
+    let experiment = &recording.experiment;
+    let record = &recording.variants[variant];
     if Basis::of(recording) != Basis::Measured {
         return room(record);
     }
-    let is_in_keys = |index| matches!(plan.of_variant(index).capacity, Capacity::Keys(_));
-    if let Capacity::Keys(keys) = plan.of_variant(variant).capacity
-        && plan.matrix().varies(Dimension::CAPACITY)
+    let is_in_keys = |index| matches!(experiment.plan(index).capacity, Capacity::Keys(_));
+    if let Capacity::Keys(keys) = experiment.plan(variant).capacity
+        && experiment.varies(Dimension::CAPACITY)
         && (0..recording.variants.len()).all(is_in_keys)
     {
         return keys;
@@ -69,7 +70,7 @@ pub fn settings(variant: &VariantRecord) -> (&str, Vec<&str>) {
 
 /// Returns the objectives by which a size is chosen.
 pub fn goals(recording: &Recording) -> Vec<Objective<'_>> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     if is_search(recording) {
         let of = |expectation| {
             Expectation::metrics(expectation)
@@ -84,7 +85,7 @@ pub fn goals(recording: &Recording) -> Vec<Objective<'_>> {
         .max();
     // An objective for the largest size alone lets a run pass although smaller ones miss it.
     let applies = |expectation: &Expectation, variant| {
-        expectation.variants.contains(&variant)
+        recording.experiment.plan(variant).must_meet(expectation)
             || plan.answer.is_empty() && Some(size(recording, variant)) < largest
     };
     let is_general = |(expectation, _): &Objective<'_>| {
@@ -142,7 +143,7 @@ fn was_found(recording: &Recording, variant: usize) -> bool {
 /// A simulation without a limit shows that no size is enough.
 pub fn has_sizes(recording: &Recording) -> bool {
     if Basis::of(recording) == Basis::Measured {
-        return recording.plan.matrix().varies(Dimension::CAPACITY)
+        return recording.experiment.varies(Dimension::CAPACITY)
             || ranking::varies(recording, |name| name == "maxmemory");
     }
     let mut rooms = recording.variants.iter().map(room);

@@ -1,12 +1,13 @@
 //! What an answer is about if the workload names no metrics, and the metrics of that topic.
 
 use super::{Basis, objectives, outage, phases, ranking};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::{self, FigureKind, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Directive, Load, Phase, Unit};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::search::Found;
+use cachebench_support::lists::distinct;
 
 /// An answer speaks of this many phases at most, the last ones.
 pub const PHASES_MAX: usize = 4;
@@ -58,11 +59,12 @@ impl Topic {
     }
 
     pub(super) fn choose(recording: &Recording) -> Self {
-        let plan = &recording.plan;
-        let varies_masters = plan
-            .variants
-            .iter()
-            .any(|variant| variant.masters.is_some());
+        let plan = recording.first_plan();
+        let masters = recording
+            .experiment
+            .plans()
+            .map(|plan| plan.target.cluster_size().map(|(masters, _)| masters));
+        let varies_masters = distinct(masters.flatten()).len() > 1;
         if !searches(recording).is_empty() {
             Self::Speed
         } else if plan.application.is_some() {
@@ -108,7 +110,7 @@ impl Topic {
         };
         // A phase with an objective is the one that the workload asks about.
         metrics.sort_by_key(|metric| {
-            !objectives::all(&recording.plan)
+            !objectives::all(recording.first_plan())
                 .any(|(_, goal)| goal.phase() == metric.phase() && Self::of(goal) == self)
         });
         metrics.truncate(PHASES_MAX);
@@ -119,13 +121,13 @@ impl Topic {
 /// Returns the results of all searches for the highest rate that are no warm-up.
 pub fn searches(recording: &Recording) -> Vec<Found> {
     let all = recording.variants.iter().flat_map(Found::all);
-    all.filter(|found| !recording.plan.is_warm_up(&found.phase))
+    all.filter(|found| !recording.first_plan().is_warm_up(&found.phase))
         .collect()
 }
 
 /// Returns the survival rates that were measured, in the order of the workload.
 pub fn survival_groups(recording: &Recording) -> Vec<Selector<'static>> {
-    let groups = (0..recording.plan.survival.groups.len())
+    let groups = (0..recording.first_plan().survival.groups.len())
         .map(|group| Selector::Run(RunMeasure::GroupSurvival(group)));
     groups
         .filter(|group| ranking::is_measured(recording, *group))
@@ -163,7 +165,7 @@ fn of_memory(recording: &Recording) -> Vec<Selector<'_>> {
 fn of_speed(recording: &Recording) -> Vec<Selector<'_>> {
     let searches = searches(recording);
     let mut metrics = Vec::new();
-    for phase in phases::measured(&recording.plan).into_iter().rev() {
+    for phase in phases::measured(recording.first_plan()).into_iter().rev() {
         let scope = Scope::phase(&phase.name);
         if searches.iter().any(|found| found.phase == phase.name) {
             metrics.push(scope.metric(PhaseMeasure::HighestRate));
@@ -191,7 +193,7 @@ fn of_speed(recording: &Recording) -> Vec<Selector<'_>> {
 /// If all events add or remove servers, returns the hit ratio and the balance in the first phase that shows their result, and the
 /// keys that moved. Fewer moved keys are only a means to more hits.
 fn of_resize(recording: &Recording) -> Vec<Selector<'_>> {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let has = |phase: &Phase, measure| {
         ranking::is_measured(recording, Scope::phase(&phase.name).metric(measure))
     };
@@ -245,7 +247,7 @@ fn expected(recording: &Recording) -> Option<Topic> {
 
 /// Returns what shows best which keys the cache kept: the survivors if keys were written after the last read.
 fn of_keys(recording: &Recording) -> Option<Topic> {
-    let phases = phases::measured(&recording.plan);
+    let phases = phases::measured(recording.first_plan());
     let reads = |phase: &&Phase| phase.load().is_some_and(Load::reads);
     if !survival_groups(recording).is_empty() && !phases.last().is_some_and(reads) {
         return Some(Topic::Survival);
@@ -264,18 +266,18 @@ fn of_variants(recording: &Recording) -> Topic {
         .pop()
         .is_some_and(differs);
     let groups_differ = survival_groups(recording).into_iter().any(differs);
-    let matrix = recording.plan.matrix();
+    let experiment = &recording.experiment;
     // `bench` is asked for the speed, whatever it compares.
     let varies_eviction = Basis::of(recording) != Basis::Measured
         || !recording.is_plain_bench()
             && (ranking::varies(recording, Directive::steers_eviction)
-                || matrix.varies(Dimension::CAPACITY));
+                || experiment.varies(Dimension::CAPACITY));
     if !varies_eviction && let Some(topic) = expected(recording) {
         return topic;
     }
     match of_keys(recording) {
         Some(Topic::HitRatio) if groups_differ && !hits_differ => Topic::Survival,
-        Some(topic) if varies_eviction || matrix.varies(Dimension::TTL) => topic,
+        Some(topic) if varies_eviction || experiment.varies(Dimension::TTL) => topic,
         // In a fixed time, the faster variant also fills its cache further. Only evictions make the keys a result of their own.
         Some(topic) if has_evicted(recording) && (hits_differ || groups_differ) => topic,
         None if varies_eviction => Topic::Errors,
@@ -285,7 +287,7 @@ fn of_variants(recording: &Recording) -> Topic {
 }
 
 fn of_single(recording: &Recording) -> Topic {
-    if has_verified(recording) && !recording.plan.read_back {
+    if has_verified(recording) && !recording.first_plan().read_back {
         return Topic::Errors;
     }
     if let Some(topic) = expected(recording) {

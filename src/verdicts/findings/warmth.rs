@@ -99,14 +99,14 @@ pub fn warm_log(recording: &Recording) -> Option<(Selector<'_>, WarmStart)> {
 /// Finds the variants about which such a log says too little. A cache that is known to meet the goal makes larger ones irrelevant.
 fn undecided(recording: &Recording, chooses_size: bool) -> Option<Finding> {
     let (metric, _) = warm_log(recording)?;
-    let goals: Vec<_> = objectives::all(&recording.plan).collect();
+    let goals: Vec<_> = objectives::all(recording.first_plan()).collect();
     let ranges = |variant: &usize| {
         recording.variants[*variant].hit_ranges(|name| Some(name) == metric.phase())
     };
     let (cells, decided): (Vec<_>, Vec<_>) = (0..recording.variants.len()).partition(|variant| {
         ranges(variant).is_some_and(|ranges| ranges.deciding.is_wide())
             || goals.iter().any(|(goal, _)| {
-                open_range(&recording.plan, goal, &recording.variants[*variant]).is_some()
+                open_range(recording.first_plan(), goal, &recording.variants[*variant]).is_some()
             })
     });
     if chooses_size

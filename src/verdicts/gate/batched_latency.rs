@@ -109,17 +109,17 @@ mod tests {
             ..Network::default()
         });
         let judged = |text: &str| {
-            let limit = objective("", text, plan).unwrap().remove(0);
-            verdict(plan, &limit, variant)
+            let limit = objective("", text, plan.first()).unwrap().remove(0);
+            verdict(plan.first(), &limit, variant)
         };
         let batched = judged("mix.throughput > 1/s").left.unwrap();
         let outcomes = [0.009, 0.011, 1.1].map(|share| {
             let text = format!("mix.throughput > {:.0}/s", share * batched);
-            let limit = objective("", &text, plan).unwrap().remove(0);
+            let limit = objective("", &text, plan.first()).unwrap().remove(0);
             let verdict = judged(&text);
             (
                 verdict.held,
-                is_inconclusive(plan, &limit, variant, &verdict),
+                is_inconclusive(plan.first(), &limit, variant, &verdict),
             )
         });
         assert_eq!(outcomes, [(true, false), (false, true), (false, false)]);
@@ -132,10 +132,10 @@ mod tests {
         let mut recording = zipf_read();
         let plan = &parse("keys: 10\nphases: [ save, read: { name: mix } ]").unwrap();
         let variant = &mut recording.variants[0];
-        let mut limit = objective("", "mix.latency.p50 < 1s", plan)
+        let mut limit = objective("", "mix.latency.p50 < 1s", plan.first())
             .unwrap()
             .remove(0);
-        let measured = verdict(plan, &limit, variant).left.unwrap();
+        let measured = verdict(plan.first(), &limit, variant).left.unwrap();
         for (is_batched, factor, expected) in [
             (true, 2.0, false),
             (true, 0.5, true),
@@ -146,9 +146,9 @@ mod tests {
                 phase.batched = is_batched;
             }
             limit.sides[1] = Side::Number(measured * factor);
-            let verdict = verdict(plan, &limit, variant);
+            let verdict = verdict(plan.first(), &limit, variant);
             assert_eq!(
-                is_inconclusive(plan, &limit, variant, &verdict),
+                is_inconclusive(plan.first(), &limit, variant, &verdict),
                 expected,
                 "{is_batched} {factor}"
             );

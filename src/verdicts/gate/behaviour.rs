@@ -41,7 +41,7 @@ impl Measured<'_> {
 
     /// Whether the results follow from nothing but the plan and the release.
     fn is_self_contained(self) -> bool {
-        let plan = self.recording.plan.of_label(&self.variant.label);
+        let plan = self.recording.plan_of(&self.variant.label);
         (self.recording.server.target == SIMULATED || plan.target.is_embedded())
             && outside_input(plan).is_none()
     }
@@ -54,18 +54,14 @@ impl Measured<'_> {
 
 /// Names an input of `plan` that can change without a trace in its recording.
 pub fn outside_input(plan: &Plan) -> Option<&'static str> {
-    let mut directives = plan.all_directives();
+    let mut directives = plan.directives.iter();
     let database = plan
         .application
         .as_ref()
         .map(|application| &application.origin.database);
     if database.is_some_and(|database| !matches!(database, Database::Embedded { .. })) {
         Some("a PostgreSQL server")
-    } else if plan
-        .variants
-        .iter()
-        .any(|variant| is_script(eviction::policy(plan, variant)))
-    {
+    } else if is_script(eviction::policy(plan)) {
         Some("a policy in Lua")
     } else if directives.any(|directive| ["dir", "dbfilename"].contains(&directive.name.as_str())) {
         Some("the files of a server")
@@ -93,7 +89,7 @@ static CHANGES: &[Change] = &[
         before: "it calibrated another memory limit for `capacity`",
         reach: of_room,
         concerns: |old, new| {
-            let plan = &new.recording.plan;
+            let plan = new.recording.first_plan();
             matches!(plan.capacity, Capacity::Keys(_))
                 && old.limit() != new.limit()
                 && (old.behaviour() == 1 || !has_plain_keys(plan))
@@ -104,7 +100,11 @@ static CHANGES: &[Change] = &[
         before: "its pages held only the first row of a query",
         reach: of_key_sizes,
         concerns: |old, _| {
-            let application = old.recording.plan.application.as_deref();
+            let application = old
+                .recording
+                .plan_of(&old.variant.label)
+                .application
+                .as_deref();
             application.is_some_and(|one| matches!(one.origin.database, Database::Postgres { .. }))
         },
     },
@@ -113,7 +113,11 @@ static CHANGES: &[Change] = &[
         before: "it left out more commands of a log, and counted its hits in another way",
         reach: of_requests,
         concerns: |old, _| {
-            let mut traces = old.recording.plan.loads().flat_map(|load| &load.recorded);
+            let mut traces = old
+                .recording
+                .first_plan()
+                .loads()
+                .flat_map(|load| &load.recorded);
             traces.any(|trace| trace.format == TraceFormat::Monitor)
         },
     },
@@ -123,7 +127,7 @@ static CHANGES: &[Change] = &[
         reach: of_requests,
         concerns: |old, _| {
             old.recording
-                .plan
+                .first_plan()
                 .operations()
                 .any(|one| one.special_lookups().is_some())
         },
@@ -134,7 +138,7 @@ static CHANGES: &[Change] = &[
         reach: of_requests,
         concerns: |_, new| {
             new.recording
-                .plan
+                .first_plan()
                 .loads()
                 .flat_map(|load| &load.recorded)
                 .any(|trace| trace.is_log())
@@ -150,7 +154,7 @@ static CHANGES: &[Change] = &[
                 .variants
                 .first()
                 .is_some_and(|first| first.label == old.variant.label);
-            matches!(new.recording.plan.capacity, Capacity::Keys(_))
+            matches!(new.recording.first_plan().capacity, Capacity::Keys(_))
                 && !is_first
                 && old.limit() != new.limit()
         },
@@ -159,14 +163,17 @@ static CHANGES: &[Change] = &[
         since: 6,
         before: "it replayed a log without the keys that existed before it",
         reach: of_requests,
-        concerns: |_, new| new.recording.plan.loads().any(Load::reacts),
+        concerns: |_, new| new.recording.first_plan().loads().any(Load::reacts),
     },
     Change {
         since: elements::STORED_SINCE,
         before: "its `{field}` and `{member}` did not name the stored elements",
         reach: of_key_sizes,
         concerns: |old, new| {
-            same_templates::have_other_elements(&old.recording.plan, &new.recording.plan)
+            same_templates::have_other_elements(
+                old.recording.first_plan(),
+                new.recording.first_plan(),
+            )
         },
     },
     Change {
@@ -175,7 +182,7 @@ static CHANGES: &[Change] = &[
         reach: of_requests,
         // A recording does not tell such a log from a trace of `cachebench record`, whose results are unchanged.
         concerns: |old, new| {
-            new.recording.plan.has_traces_with_replies
+            new.recording.first_plan().has_traces_with_replies
                 && of_requests(old, new) + of_key_sizes(old, new) > 0.0
         },
     },
@@ -184,7 +191,7 @@ static CHANGES: &[Change] = &[
         before: "it filled a pipeline of a `cycle` with the requests of several clients, which often had the same key",
         reach: |_, _| 1.0,
         concerns: |old, _| {
-            let mut loads = old.recording.plan.loads();
+            let mut loads = old.recording.first_plan().loads();
             loads.any(|load| load.cycle.is_some() && load.pipeline > 1 && load.clients > 1)
         },
     },
@@ -273,7 +280,11 @@ fn of_key_sizes(baseline: Measured<'_>, candidate: Measured<'_>) -> f64 {
 
 /// The commands that only one release has sent, and the reads that only one has counted.
 fn of_requests(baseline: Measured<'_>, candidate: Measured<'_>) -> f64 {
-    let fills = baseline.recording.plan.loads().any(changes::fills_misses);
+    let fills = baseline
+        .recording
+        .first_plan()
+        .loads()
+        .any(changes::fills_misses);
     let refills = |one: Measured<'_>| {
         if fills {
             one.total(PhaseMeasure::Misses)

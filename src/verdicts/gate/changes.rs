@@ -2,16 +2,16 @@
 //! A pull request makes them on purpose, and their effect on the cache is what the gate is asked about.
 
 use super::comparable::{
-    Aspect, Difference, difference, matching_variants, of_each_plan, of_each_variant,
-    plan_differences,
+    Aspect, Difference, difference, matching_variants, of_each_plan, of_each_variant, of_plans,
 };
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
 use cachebench_workload::describe;
 
 /// The differences between two plans that remain when the judged changes are undone.
-pub fn others(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
+pub fn others(baseline: &Experiment, candidate: &Experiment) -> Vec<Difference> {
     of_each_plan(baseline, candidate, unjudged)
 }
 
@@ -33,7 +33,7 @@ fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
         }
     }
     undo_ttls_of_spaces(&baseline, &mut candidate);
-    plan_differences(&baseline, &candidate)
+    of_plans(&baseline, &candidate)
 }
 
 /// Traces bring their own keys. The keys of a plan that only replays serve to calibrate its capacity, and their number follows from that.
@@ -81,10 +81,7 @@ fn undo_ttls_of_spaces(baseline: &Plan, candidate: &mut Plan) {
 }
 
 fn without_ttls(plan: &Plan) -> Plan {
-    let mut plan = Plan {
-        compared: None,
-        ..plan.clone()
-    };
+    let mut plan = plan.clone();
     for phase in &mut plan.phases {
         if let Action::Load(load) = &mut phase.action {
             load.ttl = Ttl::None;
@@ -101,7 +98,7 @@ pub(crate) fn described(baseline: &Recording, candidate: &Recording) -> Vec<Diff
 }
 
 fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
-    let (a, b) = (&baseline.plan, &candidate.plan);
+    let (a, b) = (baseline.first_plan(), candidate.first_plan());
     let mut found = Vec::new();
     let mut note = |what: String, texts: [String; 2]| {
         found.push(difference(Aspect::Workload, &what, texts));
@@ -177,14 +174,14 @@ fn trace(recorded: &RecordedTrace) -> String {
 
 /// The indices of the phases that have replayed other traffic than in the baseline.
 pub fn phases_with_other_trace(baseline: &Recording, candidate: &Recording) -> Vec<usize> {
-    let phases = 0..baseline.plan.phases.len();
+    let phases = 0..baseline.first_plan().phases.len();
     phases
         .filter(|phase| has_other_trace(baseline, candidate, *phase))
         .collect()
 }
 
 fn load(recording: &Recording, phase: usize) -> Option<&Load> {
-    recording.plan.phases.get(phase)?.load()
+    recording.first_plan().phases.get(phase)?.load()
 }
 
 /// Whether misses of `load` are followed by requests that are not in its trace.

@@ -241,8 +241,8 @@ impl<'a> Results<'a> {
                 Subject::Unverified(unverified::gap("speed", why.clone())).is(Passage::CannotTell)
             })
             .collect();
-        let plan = self.recording.map(|one| &one.plan);
-        for gate in failures::unexpected_in_contest(&test.result, plan) {
+        let experiment = self.recording.map(|one| &one.experiment);
+        for gate in failures::unexpected_in_contest(&test.result, experiment) {
             // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
             let passage = Passage::failed_unless(self.both_runs().is_some() && gate.held());
             checks.push(Subject::FailuresWhileTimed(gate).is(passage));

@@ -1,5 +1,6 @@
 //! Finds the differences between two recordings, and decides whether they are comparable.
 
+use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -81,7 +82,7 @@ pub(super) const RUNS: &str = "number of runs";
 /// Describes the server's clock. For a virtual clock, the text includes the number of requests per virtual second.
 fn clock(recording: &Recording) -> String {
     let clock = &recording.server.clock;
-    match recording.plan.nominal_rate {
+    match recording.first_plan().nominal_rate {
         Some(rate) => format!("{clock}, {rate} requests per virtual second"),
         None => clock.clone(),
     }
@@ -96,7 +97,7 @@ pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
 }
 
 /// Returns the differences that forbid comparing the results of two workloads. Those that a gate [judges](changes) are none.
-pub fn plan_obstacles(first: &Plan, other: &Plan) -> Vec<Difference> {
+pub fn plan_obstacles(first: &Experiment, other: &Experiment) -> Vec<Difference> {
     let mut found = changes::others(first, other);
     found.retain(|one| one.aspect.makes_incomparable());
     found
@@ -105,7 +106,7 @@ pub fn plan_obstacles(first: &Plan, other: &Plan) -> Vec<Difference> {
 /// Like [`plan_obstacles`], for two runs. Only a comparison of speed also needs the same machine and number of load generators, because
 /// the runners of a CI system differ from job to job.
 pub fn obstacles(first: &Recording, other: &Recording, compares_speed: bool) -> Vec<Difference> {
-    let mut found = plan_obstacles(&first.plan, &other.plan);
+    let mut found = plan_obstacles(&first.experiment, &other.experiment);
     if compares_speed {
         found.extend(runs_difference(first, other));
         let all = differences(first, other).into_iter();
@@ -119,19 +120,12 @@ pub fn obstacles(first: &Recording, other: &Recording, compares_speed: bool) -> 
 pub fn eviction_differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let is_configured = [first, other]
         .iter()
-        .all(|recording| recording.plan.capacity == Capacity::AsConfigured);
+        .all(|recording| recording.first_plan().capacity == Capacity::AsConfigured);
     let names = [
         Some("maxmemory-policy"),
         is_configured.then_some("maxmemory"),
     ];
-    let value = |recording: &Recording, variant: usize, name: &str| {
-        let mut own = recording.variants[variant].directives.iter();
-        let own = own.rfind(|directive| directive.name == name);
-        own.map_or_else(
-            || setting(&recording.setup_of(variant), name),
-            |directive| directive.value.clone(),
-        )
-    };
+    let value = |recording: &Recording, variant, name| setting(&recording.setup_of(variant), name);
     let found = matching_variants(first, other)
         .into_iter()
         .flat_map(|(a, b)| {
@@ -144,14 +138,14 @@ pub fn eviction_differences(first: &Recording, other: &Recording) -> Vec<Differe
     distinct(found.filter(|difference| difference.first != difference.other))
 }
 
-/// Collects what `differences` finds between the matching variants of two recordings, which can have their own loads and targets.
+/// Collects what `differences` finds between the matching variants of two recordings.
 pub(super) fn of_each_variant(
     first: &Recording,
     other: &Recording,
     differences: impl Fn(&Recording, &Recording) -> Vec<Difference>,
 ) -> Vec<Difference> {
     let pairs = matching_variants(first, other);
-    if pairs.is_empty() || !first.plan.has_own_plans() && !other.plan.has_own_plans() {
+    if pairs.is_empty() {
         return differences(first, other);
     }
     let found = pairs
@@ -162,17 +156,17 @@ pub(super) fn of_each_variant(
 
 /// Like [`of_each_variant`], for plans.
 pub(super) fn of_each_plan(
-    first: &Plan,
-    other: &Plan,
+    first: &Experiment,
+    other: &Experiment,
     differences: impl Fn(&Plan, &Plan) -> Vec<Difference>,
 ) -> Vec<Difference> {
     let pairs = matching_labels(&labels(first), &labels(other));
-    if pairs.is_empty() || !first.has_own_plans() && !other.has_own_plans() {
-        return differences(first, other);
+    if pairs.is_empty() {
+        return differences(first.first(), other.first());
     }
     let found = pairs
         .into_iter()
-        .flat_map(|(a, b)| differences(first.of_variant(a), other.of_variant(b)));
+        .flat_map(|(a, b)| differences(first.plan(a), other.plan(b)));
     distinct(found)
 }
 
@@ -184,16 +178,16 @@ struct Label<'a> {
 }
 
 impl<'a> Label<'a> {
-    fn new(own: &'a str, plan: &'a Plan) -> Self {
-        let later = plan.later_labels.get(own).map_or(own, String::as_str);
+    fn new(own: &'a str, experiment: &'a Experiment) -> Self {
+        let later = experiment.later_labels.get(own).map_or(own, String::as_str);
         Self { own, later }
     }
 }
 
-fn labels(plan: &Plan) -> Vec<Label<'_>> {
-    let variants = plan.variants.iter();
+fn labels(experiment: &Experiment) -> Vec<Label<'_>> {
+    let variants = experiment.variants.iter();
     variants
-        .map(|variant| Label::new(&variant.label, plan))
+        .map(|variant| Label::new(&variant.label, experiment))
         .collect()
 }
 
@@ -201,13 +195,13 @@ fn labels(plan: &Plan) -> Vec<Label<'_>> {
 fn measured_labels(recording: &Recording) -> Vec<Label<'_>> {
     let variants = recording.variants.iter();
     variants
-        .map(|variant| Label::new(&variant.label, &recording.plan))
+        .map(|variant| Label::new(&variant.label, &recording.experiment))
         .collect()
 }
 
 fn of_setups(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found: Vec<Difference> = runs_difference(first, other).into_iter().collect();
-    found.extend(plan_differences(&first.plan, &other.plan));
+    found.extend(plan_differences(&first.experiment, &other.experiment));
     let mut note = |aspect, what: &str, of: &dyn Fn(&Recording) -> String| {
         if of(first) != of(other) {
             found.push(difference(aspect, what, [first, other].map(of)));
@@ -255,7 +249,7 @@ const MACHINE: [OfMachine; 4] = [
 
 /// Returns the differences between two plans in workload, seed and client library.
 #[must_use]
-pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
+pub fn plan_differences(first: &Experiment, other: &Experiment) -> Vec<Difference> {
     of_each_plan(first, other, of_plans)
 }
 
@@ -271,7 +265,7 @@ fn with_warm_ups_of(other: &Plan, mut plan: Plan) -> Plan {
     plan
 }
 
-fn of_plans(first: &Plan, other: &Plan) -> Vec<Difference> {
+pub(super) fn of_plans(first: &Plan, other: &Plan) -> Vec<Difference> {
     let mut found = workload(&with_warm_ups_of(other, first.clone()), other);
     if first.seed != other.seed {
         found.push(difference(Aspect::Seed, "seed", [first.seed, other.seed]));
@@ -380,7 +374,11 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
 
 fn configured(a: &Recording, b: &Recording) -> Vec<String> {
     let of = |one: &Recording| -> Vec<String> {
-        let directives = one.plan.directives.iter().map(|one| one.name.clone());
+        let directives = one
+            .first_plan()
+            .directives
+            .iter()
+            .map(|one| one.name.clone());
         one.server
             .configuration
             .keys()
@@ -398,8 +396,13 @@ fn configured(a: &Recording, b: &Recording) -> Vec<String> {
 }
 
 fn setting(one: &Recording, name: &str) -> String {
+    // The server has reported the directives of the first variant.
+    let mut compared = one.experiment.variants[0].directives.iter();
+    if let Some(directive) = compared.rfind(|directive| directive.name == name) {
+        return directive.value.clone();
+    }
     let asked = one
-        .plan
+        .first_plan()
         .directives
         .iter()
         .rev()
@@ -416,11 +419,11 @@ pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, us
     matching_labels(&measured_labels(first), &measured_labels(other))
 }
 
-/// Returns the labels of variants that exist in `baseline` but not in `plan`.
+/// Returns the labels of variants that exist in `baseline` but not in `experiment`.
 #[must_use]
-pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
+pub fn missing_variants(baseline: &Experiment, experiment: &Experiment) -> Vec<String> {
     let before = labels(baseline);
-    let now = labels(plan);
+    let now = labels(experiment);
     let matched = matching_labels(&before, &now);
     let mut missing = Vec::new();
     for (index, label) in before.iter().enumerate() {
@@ -489,14 +492,20 @@ mod tests {
     #[test]
     fn every_difference_is_classified() {
         let (a, mut b) = (lru_flood(), lru_flood());
-        b.plan.seed = 7;
+        for own in b.experiment.plans_mut() {
+            own.seed = 7;
+        }
         b.machine.cores = 64;
         b.server.version = "0.2.0".to_owned();
         b.server
             .configuration
             .insert("hz".to_owned(), "100".to_owned());
-        b.plan.capacity = cachebench_model::plan::Capacity::Keys(7000);
-        b.plan.question = "Another wording?".to_owned();
+        for own in b.experiment.plans_mut() {
+            own.capacity = cachebench_model::plan::Capacity::Keys(7000);
+        }
+        for own in b.experiment.plans_mut() {
+            own.question = "Another wording?".to_owned();
+        }
         let expected = [
             (Aspect::Workload, "capacity"),
             (Aspect::Seed, "seed"),
@@ -536,7 +545,7 @@ mod tests {
                 "target: embedded-cluster\nclient: {client}\nkeys: {{ count: 9 }}\nphases: [ save ]"
             );
             let mut recording = lru_flood();
-            recording.plan = cachebench_workload::parse(&yaml).unwrap();
+            recording.experiment = cachebench_workload::parse(&yaml).unwrap();
             recording
         };
         let found = differences(&run("ioredis-6"), &run("redis-py-8.2"));
@@ -553,11 +562,15 @@ mod tests {
     #[test]
     fn a_key_prefix_does_not_make_workloads_different() {
         let (a, mut b) = (lru_flood(), lru_flood());
-        b.plan.keys.name.before = "cachebench:lru_flood:key-".to_owned();
+        for own in b.experiment.plans_mut() {
+            own.keys.name.before = "cachebench:lru_flood:key-".to_owned();
+        }
         assert_eq!(aspects(&a, &b), [(Aspect::Workload, "keys".to_owned())]);
-        b.plan.target = Target::Endpoint(cachebench_model::plan::Endpoint::at(
-            cachebench_model::plan::Address::Unix("/run/redis.sock".into()),
-        ));
+        for own in b.experiment.plans_mut() {
+            own.target = Target::Endpoint(cachebench_model::plan::Endpoint::at(
+                cachebench_model::plan::Address::Unix("/run/redis.sock".into()),
+            ));
+        }
         assert!(aspects(&a, &b).is_empty());
     }
 
@@ -566,8 +579,8 @@ mod tests {
     fn replay(file: &str, hash: Option<&str>) -> Recording {
         let yaml = format!("phases: [ replay: {{ file: {file}, format: ids }} ]");
         let mut recording = lru_flood();
-        recording.plan = cachebench_workload::parse(&yaml).unwrap();
-        let Action::Load(load) = &mut recording.plan.phases[0].action else {
+        recording.experiment = cachebench_workload::parse(&yaml).unwrap();
+        let Action::Load(load) = &mut recording.experiment.variants[0].plan.phases[0].action else {
             panic!("a replay")
         };
         load.recorded.as_mut().unwrap().content = hash.map(|hash| TraceContent {

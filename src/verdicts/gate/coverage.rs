@@ -54,7 +54,7 @@ impl<'a> Coverage<'a> {
             candidate,
             allowances,
             figures: [figures::of, figures::of_speed]
-                .map(|list| list(&baseline.plan))
+                .map(|list| list(baseline.first_plan()))
                 .concat(),
             tolerated: Vec::new(),
             is_exact: nondeterminism_reason_of_pair(baseline, candidate).is_none(),
@@ -93,9 +93,9 @@ impl<'a> Coverage<'a> {
             return Ok(tolerance);
         }
         let is_sampled =
-            Selector::of(&self.baseline.plan, figure.metric).is_some_and(runs::is_sampled);
+            Selector::of(self.baseline.first_plan(), figure.metric).is_some_and(runs::is_sampled);
         let is_limited = figure.is_failure()
-            && stance(&self.candidate.plan, variant, figure.metric) == Stance::Limited;
+            && stance(self.candidate.experiment.plan(variant), figure.metric) == Stance::Limited;
         if self.is_secondary(figure) && !self.is_answer(figure) {
             Err(Omission::OnRequest)
         } else if self.follows_change(figure) {
@@ -130,14 +130,15 @@ impl<'a> Coverage<'a> {
         {
             return Some(Omission::OtherMemory);
         }
-        let is_skipped = warm_up::skips_figure(&self.candidate.plan, figure, self.allowances);
+        let is_skipped =
+            warm_up::skips_figure(self.candidate.first_plan(), figure, self.allowances);
         (is_skipped && !self.is_answer(figure)).then_some(Omission::WarmUp)
     }
 
     /// Why `figure` is a speed that the variants with these indices cannot be compared in.
     fn untimed(&self, figure: &Figure, [first, other]: [usize; 2]) -> Option<Omission> {
         let metric =
-            Selector::of(&self.baseline.plan, figure.metric).filter(|_| figure.is_speed)?;
+            Selector::of(self.baseline.first_plan(), figure.metric).filter(|_| figure.is_speed)?;
         if !comparable::obstacles(self.baseline, self.candidate, true).is_empty() {
             return Some(Omission::OtherMachine);
         }
@@ -148,7 +149,7 @@ impl<'a> Coverage<'a> {
     fn is_answer(&self, figure: &Figure) -> bool {
         let mut answers = [self.baseline, self.candidate]
             .into_iter()
-            .flat_map(|run| run.plan.answer_metrics());
+            .flat_map(|run| run.first_plan().answer_metrics());
         answers.any(|metric| metric == figure.metric)
     }
 
@@ -159,7 +160,7 @@ impl<'a> Coverage<'a> {
             AnyMetric::Phase(_, _, measure) => {
                 measure.is_momentary() || measure == PhaseMeasure::ByteMissRatio
             }
-            AnyMetric::Run(RunMeasure::Fidelity) => !self.baseline.plan.asks_for_survival(),
+            AnyMetric::Run(RunMeasure::Fidelity) => !self.baseline.first_plan().asks_for_survival(),
             AnyMetric::Run(measure) => measure.definition().topic == Topic::Fate,
         }
     }
@@ -168,7 +169,7 @@ impl<'a> Coverage<'a> {
     fn is_optional(&self, figure: &Figure) -> bool {
         match figure.metric.definition().topic {
             Topic::Fate => true,
-            Topic::Survival => !self.baseline.plan.asks_for_survival(),
+            Topic::Survival => !self.baseline.first_plan().asks_for_survival(),
             _ => false,
         }
     }
@@ -179,7 +180,7 @@ impl<'a> Coverage<'a> {
             Some(PhaseMeasure::Hits) => true,
             None if figure.is_requests() => true,
             _ if figure.metric == AnyMetric::Run(RunMeasure::EvictedKeys) => {
-                warm_up::has_other_length(&self.baseline.plan, &self.candidate.plan)
+                warm_up::has_other_length(self.baseline.first_plan(), self.candidate.first_plan())
             }
             _ => self.is_changed && !figure.is_requests() && figure.better() == Better::Neither,
         }
@@ -187,7 +188,7 @@ impl<'a> Coverage<'a> {
 }
 
 fn value(recording: &Recording, variant: &VariantRecord, figure: &Figure) -> Option<f64> {
-    Selector::of(&recording.plan, figure.metric)?.value(variant)
+    Selector::of(recording.first_plan(), figure.metric)?.value(variant)
 }
 
 /// Why the speed for which the user has given a `tolerance` was not compared, if it is one.
@@ -268,11 +269,19 @@ mod tests {
         let mut recording = fixture::lru_flood();
         recording.variants.truncate(1);
         recording.variants[0].repetitions.truncate(1);
-        recording.plan.following.source = SurvivalSource::Implied;
-        recording.plan.answer.clear();
-        recording.plan.phases = cachebench_workload::parse("keys: 9\nphases: [save, read, flood]")
-            .unwrap()
-            .phases;
+        for own in recording.experiment.plans_mut() {
+            own.following.source = SurvivalSource::Implied;
+        }
+        for own in recording.experiment.plans_mut() {
+            own.answer.clear();
+        }
+        for own in recording.experiment.plans_mut() {
+            own.phases = cachebench_workload::parse("keys: 9\nphases: [save, read, flood]")
+                .unwrap()
+                .first()
+                .phases
+                .clone();
+        }
         recording
     }
 
@@ -320,10 +329,12 @@ mod tests {
             reason(&run, &run, "survival.fidelity"),
             Some(Omission::OnRequest)
         );
-        run.plan.answer.push((
-            "survival.fidelity".to_owned(),
-            AnyMetric::Run(RunMeasure::Fidelity),
-        ));
+        for own in run.experiment.plans_mut() {
+            own.answer.push((
+                "survival.fidelity".to_owned(),
+                AnyMetric::Run(RunMeasure::Fidelity),
+            ));
+        }
         assert_eq!(reason(&run, &run, "survival.fidelity"), None);
     }
 
@@ -339,9 +350,11 @@ mod tests {
             Some(Omission::Speed)
         );
         assert_eq!(reason(&run, &run, "survivors"), None);
-        run.plan.target = Target::Embedded {
-            clock: ClockKind::Real,
-        };
+        for own in run.experiment.plans_mut() {
+            own.target = Target::Embedded {
+                clock: ClockKind::Real,
+            };
+        }
         assert_eq!(reason(&run, &run, "survivors"), Some(Omission::Varies));
     }
 }

@@ -5,6 +5,7 @@
 //! So any difference comes from a change of the server program. Other runs are compared only within a tolerance given
 //! by the user. A gate fails only if a metric is worse; [`cachebench_model::plan::Better`] defines the direction.
 
+use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -141,7 +142,7 @@ pub fn is_simulated(recording: &Recording) -> bool {
 #[must_use]
 pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
     if !is_simulated(recording) {
-        return nondeterminism_reason_of_plan(&recording.plan);
+        return nondeterminism_reason_of_plan(&recording.experiment);
     }
     let share = recording.server.configuration.get(SAMPLE)?;
     Some(format!(
@@ -151,8 +152,8 @@ pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
 
 /// Returns why the metrics of a future run will not be deterministic, or `None` if they will be.
 #[must_use]
-pub fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
-    plan.own_plans().iter().find_map(of_one_plan)
+pub fn nondeterminism_reason_of_plan(experiment: &Experiment) -> Option<String> {
+    experiment.plans().find_map(of_one_plan)
 }
 
 fn of_one_plan(plan: &Plan) -> Option<String> {
@@ -231,7 +232,7 @@ pub(super) fn gate(
     if repetitions.any(|(a, b)| is_of_other_size(figure.metric, a, b)) {
         return None;
     }
-    let metric = figure.compared(&baseline.plan, allowances)?;
+    let metric = figure.compared(baseline.first_plan(), allowances)?;
     let measured = Measured::of(metric, sides);
     let compared = match &measured {
         Some(measured) => compare(measured),
@@ -282,7 +283,7 @@ fn is_limited_search(figure: &Figure, gate: &ExactGate, candidate: Side<'_>) -> 
     let AnyMetric::Phase(phase, _, PhaseMeasure::HighestRate) = figure.metric else {
         return false;
     };
-    let phase = candidate.run.plan.phases.get(phase);
+    let phase = candidate.run.first_plan().phases.get(phase);
     let wanted = gate.baseline - gate.tolerance;
     phase
         .and_then(|phase| Found::excuse(candidate.variant, &phase.name, wanted))
@@ -439,12 +440,14 @@ mod tests {
         let lost = [("allkeys-lru", "survival.read")];
         assert_eq!(failed(&decide(&baseline, &candidate, &[])), []);
         let tolerance =
-            crate::gate::figures::allowance("", "survival.read=1%", &baseline.plan).unwrap();
+            crate::gate::figures::allowance("", "survival.read=1%", baseline.first_plan()).unwrap();
         assert_eq!(failed(&decide(&baseline, &candidate, &[tolerance])), lost);
-        baseline.plan.answer = vec![(
-            "survival.read".to_owned(),
-            AnyMetric::Run(RunMeasure::GroupSurvival(0)),
-        )];
+        for own in baseline.experiment.plans_mut() {
+            own.answer = vec![(
+                "survival.read".to_owned(),
+                AnyMetric::Run(RunMeasure::GroupSurvival(0)),
+            )];
+        }
         assert_eq!(failed(&decide(&baseline, &candidate, &[])), lost);
     }
 
@@ -469,7 +472,13 @@ mod tests {
         ];
         for (figure, improve) in changes {
             let mut worse = lru_flood();
-            worse.plan.phases = cachebench_workload::parse(PHASES).unwrap().phases;
+            for own in worse.experiment.plans_mut() {
+                own.phases = cachebench_workload::parse(PHASES)
+                    .unwrap()
+                    .first()
+                    .phases
+                    .clone();
+            }
             for one in worse
                 .variants
                 .iter_mut()
@@ -536,9 +545,11 @@ mod tests {
     #[test]
     fn random_metrics_are_compared_only_with_a_tolerance() {
         let mut real = zipf_read();
-        real.plan.target = Target::Embedded {
-            clock: ClockKind::Real,
-        };
+        for own in real.experiment.plans_mut() {
+            own.target = Target::Embedded {
+                clock: ClockKind::Real,
+            };
+        }
         assert!(decide(&real, &real, &[]).is_empty());
         let tolerance = tolerance("evicted_keys", 10.0);
         assert_eq!(decide(&real, &real, &[tolerance]).len(), 1);
@@ -552,7 +563,7 @@ mod tests {
     #[test]
     fn the_reason_names_the_phase() {
         let mut recording = zipf_read();
-        recording.plan =
+        recording.experiment =
             cachebench_workload::parse("keys: { count: 9 }\nphases: [{ save: { clients: 4 } }]\n")
                 .unwrap();
         let why = nondeterminism_reason(&recording).unwrap();

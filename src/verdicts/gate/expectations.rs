@@ -1,5 +1,6 @@
 //! Evaluates the expectations of a workload, such as `read.hit_ratio > 90%`.
 
+use cachebench_model::plan::Experiment;
 use cachebench_model::plan::Side;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{Comparison, Expectation, Plan};
@@ -12,13 +13,14 @@ const TOLERANCE: f64 = 1e-9;
 
 /// Returns for each expectation and variant whether the expectation is met, in the order of the workload.
 #[must_use]
-pub fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
-    let rows = plan.expect.iter().flat_map(|expectation| {
-        let listed = expectation
-            .variants
-            .iter()
-            .filter_map(|index| variants.get(*index));
-        listed.map(move |variant| verdict(plan, expectation, variant))
+pub fn verdicts(experiment: &Experiment, variants: &[VariantRecord]) -> Vec<Verdict> {
+    let most = experiment.plans().map(|plan| plan.expect.len()).max();
+    let rows = (0..most.unwrap_or(0)).flat_map(|index| {
+        let listed = experiment.expected_in(index).into_iter();
+        listed.filter_map(move |variant| {
+            let plan = experiment.plan(variant);
+            Some(verdict(plan, &plan.expect[index], variants.get(variant)?))
+        })
     });
     rows.collect()
 }
@@ -69,7 +71,12 @@ pub fn is_of_batches(recording: &Recording, verdict: &Verdict) -> bool {
     expectation
         .zip(variant)
         .is_some_and(|(expectation, variant)| {
-            super::batched_latency::is_inconclusive(&recording.plan, expectation, variant, verdict)
+            super::batched_latency::is_inconclusive(
+                recording.first_plan(),
+                expectation,
+                variant,
+                verdict,
+            )
         })
 }
 
@@ -78,7 +85,10 @@ pub fn origin<'a>(
     recording: &'a Recording,
     verdict: &Verdict,
 ) -> (Option<&'a Expectation>, Option<&'a VariantRecord>) {
-    let (mut all, mut variants) = (recording.plan.expect.iter(), recording.variants.iter());
+    let (mut all, mut variants) = (
+        recording.first_plan().expect.iter(),
+        recording.variants.iter(),
+    );
     let variant = variants.find(|one| one.label == verdict.variant);
     (all.find(|one| one.text == verdict.text), variant)
 }
@@ -158,7 +168,9 @@ mod tests {
                 unread: 3,
                 ..Default::default()
             });
-        let plan = cachebench_model::recording::fixture::zipf_read().plan;
+        let plan = cachebench_model::recording::fixture::zipf_read()
+            .first_plan()
+            .clone();
         assert_eq!(
             Selector::of(&plan, AnyMetric::Run(RunMeasure::LostWrites))
                 .unwrap()

@@ -1,6 +1,7 @@
 //! Finds error replies, errors of a database, damaged values, and lost writes and deliveries. Each of them fails a gate, unless the user
 //! limits or expects that kind. Otherwise a server that rejects requests would look fast.
 
+use cachebench_model::plan::Experiment;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -157,7 +158,7 @@ fn counted(recording: &Recording, baseline: Option<&Recording>) -> Vec<Unexpecte
     for (index, variant) in recording.variants.iter().enumerate() {
         let partner = pairs.iter().find(|(_, other)| *other == index);
         let before = partner.and_then(|(first, _)| baseline?.variants.get(*first));
-        let plan = &recording.plan;
+        let plan = recording.experiment.plan(index);
         let phases = plan.phases.iter().enumerate();
         let of_phases = phases.flat_map(|(place, phase)| {
             let kinds = OF_PHASES.iter();
@@ -168,7 +169,7 @@ fn counted(recording: &Recording, baseline: Option<&Recording>) -> Vec<Unexpecte
                 .map(move |kind| of_phase(kind, (place, &phase.name), variant, before))
         });
         let all = of_phases.chain([lost_writes(variant, before)]);
-        found.extend(all.filter(|one| stance(plan, index, one.metric) == Stance::Unexpected));
+        found.extend(all.filter(|one| stance(plan, one.metric) == Stance::Unexpected));
     }
     found
 }
@@ -245,36 +246,32 @@ fn total(
     })
 }
 
-/// Returns the failures of the candidate that fail an A/B test. `plan` is the candidate's, if it has expectations or objectives.
+/// Returns the failures of the candidate that fail an A/B test. `experiment` is the candidate's, if it has expectations or objectives.
 /// Where these allow failures without naming a rate, the candidate may have as many as the baseline.
-pub fn unexpected_in_contest(contest: &AbResult, plan: Option<&Plan>) -> Vec<FailureGate> {
-    let place = plan.and_then(|plan| {
-        let variant = plan
-            .variants
-            .iter()
-            .position(|one| one.label == contest.variant)?;
+pub fn unexpected_in_contest(
+    contest: &AbResult,
+    experiment: Option<&Experiment>,
+) -> Vec<FailureGate> {
+    let place = experiment.and_then(|experiment| {
+        let plan = experiment.plan(experiment.index_of(&contest.variant)?);
         let phase = plan
             .phases
             .iter()
             .position(|one| one.name == contest.phase)?;
-        Some((plan, variant, phase))
+        Some((plan, phase))
     });
     let is_allowed = |gate: &FailureGate| {
-        let (plan, variant, phase) = place?;
+        let (plan, phase) = place?;
         let is_named = |measure| {
-            stance(plan, variant, AnyMetric::Phase(phase, Part::Whole, measure))
-                != Stance::Unexpected
+            stance(plan, AnyMetric::Phase(phase, Part::Whole, measure)) != Stance::Unexpected
         };
-        Some(
-            match (gate.failure, limits::error_rate(plan, variant, phase)) {
-                (Failure::Error, Some(most)) => gate.candidate.share() <= most,
-                (Failure::Error, None) => is_named(PhaseMeasure::Errors) && gate.held(),
-                _ => {
-                    (is_named(PhaseMeasure::Corrupt) || is_named(PhaseMeasure::Foreign))
-                        && gate.held()
-                }
-            },
-        )
+        Some(match (gate.failure, limits::error_rate(plan, phase)) {
+            (Failure::Error, Some(most)) => gate.candidate.share() <= most,
+            (Failure::Error, None) => is_named(PhaseMeasure::Errors) && gate.held(),
+            _ => {
+                (is_named(PhaseMeasure::Corrupt) || is_named(PhaseMeasure::Foreign)) && gate.held()
+            }
+        })
     };
     let mut gates = of_contest(contest);
     gates.retain(|gate| gate.candidate.failed > 0 && is_allowed(gate) != Some(true));
@@ -320,7 +317,13 @@ mod tests {
     fn recording(errors: u64, corrupt: u64) -> Recording {
         let mut recording = zipf_read();
         let phases = "keys: { count: 9 }\nphases: [save: {}, mix: { operations: get, count: 9 }]\n";
-        recording.plan.phases = cachebench_workload::parse(phases).unwrap().phases;
+        for own in recording.experiment.plans_mut() {
+            own.phases = cachebench_workload::parse(phases)
+                .unwrap()
+                .first()
+                .phases
+                .clone();
+        }
         let mix = &mut recording.variants[0].repetitions[0].phases[1];
         (mix.due, mix.errors) = (10_000, [("OOM".to_owned(), errors)].into());
         mix.verified = Some(Verified {
@@ -367,7 +370,8 @@ mod tests {
     #[test]
     fn a_limit_set_by_the_user_replaces_the_default() {
         let mut candidate = recording(100, 0);
-        let objectives = objective("--objective", "error_rate < 5%", &candidate.plan).unwrap();
+        let objectives =
+            objective("--objective", "error_rate < 5%", candidate.first_plan()).unwrap();
         demand(&mut candidate, &objectives);
         assert!(failed(&recording(0, 0), &candidate).is_empty());
     }

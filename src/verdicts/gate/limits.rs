@@ -27,8 +27,8 @@ fn limiting(measure: PhaseMeasure) -> Vec<PhaseMeasure> {
     }
 }
 
-/// What `plan` says about the failures that `metric` counts in the variant with the index `variant`.
-pub(super) fn stance(plan: &Plan, variant: usize, metric: AnyMetric) -> Stance {
+/// What `plan` says about the failures that `metric` counts.
+pub(super) fn stance(plan: &Plan, metric: AnyMetric) -> Stance {
     let metrics = match metric {
         AnyMetric::Phase(phase, part, measure) => {
             let measures = limiting(measure).into_iter();
@@ -38,7 +38,7 @@ pub(super) fn stance(plan: &Plan, variant: usize, metric: AnyMetric) -> Stance {
         }
         AnyMetric::Run(_) => vec![metric],
     };
-    let stances = conditions(plan, variant)
+    let stances = conditions(plan)
         .filter(|(one, ..)| metrics.contains(one))
         .map(|(one, comparison, _)| match bounds(one, comparison) {
             true => Stance::Limited,
@@ -48,9 +48,9 @@ pub(super) fn stance(plan: &Plan, variant: usize, metric: AnyMetric) -> Stance {
 }
 
 /// The lowest limit that `plan` sets for the `error_rate` of a phase.
-pub(super) fn error_rate(plan: &Plan, variant: usize, phase: usize) -> Option<f64> {
+pub(super) fn error_rate(plan: &Plan, phase: usize) -> Option<f64> {
     let rate = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::ErrorRate);
-    let limits = conditions(plan, variant).filter_map(|condition| match condition {
+    let limits = conditions(plan).filter_map(|condition| match condition {
         (one, comparison, Side::Number(most)) if one == rate && bounds(one, comparison) => {
             Some(most)
         }
@@ -60,17 +60,14 @@ pub(super) fn error_rate(plan: &Plan, variant: usize, phase: usize) -> Option<f6
 }
 
 /// Each metric in the conditions for a variant, with the comparison as if the metric stood on the left, and the other side.
-fn conditions(plan: &Plan, variant: usize) -> impl Iterator<Item = (AnyMetric, Comparison, Side)> {
-    let expectations = plan.expect.iter();
-    let readings = expectations
-        .filter(move |one| one.variants.contains(&variant))
-        .flat_map(|one| {
-            let [left, right] = one.sides;
-            [
-                (left, one.comparison, right),
-                (right, mirrored(one.comparison), left),
-            ]
-        });
+fn conditions(plan: &Plan) -> impl Iterator<Item = (AnyMetric, Comparison, Side)> {
+    let readings = plan.own_expectations().flat_map(|one| {
+        let [left, right] = one.sides;
+        [
+            (left, one.comparison, right),
+            (right, mirrored(one.comparison), left),
+        ]
+    });
     readings.filter_map(|(side, comparison, other)| match side {
         Side::Metric(metric) => Some((metric, comparison, other)),
         Side::Number(_) => None,

@@ -38,8 +38,8 @@ use cachebench_model::recording::records::Recording;
 
 /// Adds `objectives` from the command line to the expectations of `recording`, and evaluates all of them.
 pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
-    recording
-        .plan
-        .change_all(|own| own.expect.extend_from_slice(objectives));
-    recording.expectations = expectations::verdicts(&recording.plan, &recording.variants);
+    for plan in recording.experiment.plans_mut() {
+        plan.expect.extend_from_slice(objectives);
+    }
+    recording.expectations = expectations::verdicts(&recording.experiment, &recording.variants);
 }

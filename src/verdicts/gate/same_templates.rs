@@ -128,18 +128,21 @@ fn shares_of_requests(load: &Load) -> BTreeMap<String, f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gate::comparable::plan_differences;
+    use crate::gate::comparable::of_plans;
     use cachebench_model::plan::outside_files::{OutsideFile, Role};
 
     fn plan(keys: &str, template: &str) -> Plan {
         let phases =
             format!("[mix: {{ count: 9, operations: {{ '{template}': 30%, del: 70% }} }}]");
-        cachebench_workload::parse(&format!("keys: {keys}\nphases: {phases}")).unwrap()
+        cachebench_workload::parse(&format!("keys: {keys}\nphases: {phases}"))
+            .unwrap()
+            .first()
+            .clone()
     }
 
     fn are_comparable(first: &Plan, other: &Plan) -> bool {
-        let is_same = plan_differences(first, other).is_empty();
-        assert_eq!(plan_differences(other, first).is_empty(), is_same);
+        let is_same = of_plans(first, other).is_empty();
+        assert_eq!(of_plans(other, first).is_empty(), is_same);
         is_same
     }
 
@@ -196,7 +199,8 @@ mod tests {
             path: "../a.lua".into(),
             role: Role::Script("return(1)".to_owned()),
         });
-        let mut stored = hidden.clone().masked();
+        let mut stored = hidden.clone();
+        stored.mask();
         assert!(!format!("{stored:?}").contains("return"));
         assert!(are_comparable(&stored, &shown) && are_comparable(&stored, &hidden));
         assert!(!are_comparable(&stored, &plan("5", "EVAL return(2) 0")));

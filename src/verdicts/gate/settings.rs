@@ -1,5 +1,6 @@
 //! The settings in which a candidate differs from its baseline.
 
+use cachebench_model::plan::Experiment;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::comparable::{self, Aspect, Difference, difference, matching_variants};
@@ -23,7 +24,7 @@ pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Differe
             let setup = one.setup_of(index);
             let mut all = directives(
                 &setup.server,
-                &setup.plan,
+                setup.first_plan(),
                 variant.map_or(&[], |one| &one.directives),
             );
             all.extend(
@@ -36,18 +37,18 @@ pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Differe
             all
         });
         let variables = changed_variables(
-            baseline.plan.of_variant(first),
-            candidate.plan.of_variant(other),
+            baseline.experiment.plan(first),
+            candidate.experiment.plan(other),
         );
         found.extend(differing(&before, &now).into_iter().chain(variables));
     }
     let mut found = distinct(found);
-    if matches!(candidate.plan.capacity, Capacity::Keys(_)) {
+    if matches!(candidate.first_plan().capacity, Capacity::Keys(_)) {
         let limits = found.iter_mut().filter(|one| one.what == MAXMEMORY);
         limits.for_each(|one| one.what.push_str(CALIBRATED));
     }
     found.extend(changes::described(baseline, candidate));
-    let unjudged = changes::others(&baseline.plan, &candidate.plan);
+    let unjudged = changes::others(&baseline.experiment, &candidate.experiment);
     let others = comparable::differences(baseline, candidate).into_iter();
     found.extend(others.filter(|one| match one.aspect {
         Aspect::Configuration | Aspect::Machine => false,
@@ -61,7 +62,7 @@ pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Differe
 
 /// Whether the user has changed a setting between two recordings.
 pub fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
-    let (before, now) = (&baseline.plan, &candidate.plan);
+    let (before, now) = (baseline.first_plan(), candidate.first_plan());
     !changed(baseline, candidate).is_empty()
         || baseline.server.clock != candidate.server.clock
         || (before.has_given_rate() || now.has_given_rate())
@@ -73,16 +74,14 @@ pub fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
 /// The settings that the user has changed between two recordings. Releases differ in what they calibrate, assume and note down, so that
 /// does not count.
 pub fn changed(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
-    let (before, now) = (&baseline.plan, &candidate.plan);
     let is_given = |name: &str| {
-        let of = |plan: &Plan| {
-            let of_variants = plan.variants.iter().flat_map(|one| &one.directives);
-            plan.directives
-                .iter()
-                .chain(of_variants)
-                .any(|one| one.name == name)
-        };
-        of(before) || of(now)
+        let plans = baseline
+            .experiment
+            .plans()
+            .chain(candidate.experiment.plans());
+        plans
+            .flat_map(|plan| &plan.directives)
+            .any(|directive| directive.name == name)
     };
     let is_chosen = |one: &Difference| match one.aspect {
         Aspect::Configuration => {
@@ -99,20 +98,21 @@ pub fn changed(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
 }
 
 /// The differences between the servers of an A/B test, which have these plans.
-pub fn of_contest(contest: &AbResult, baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
+pub fn of_contest(
+    contest: &AbResult,
+    baseline: &Experiment,
+    candidate: &Experiment,
+) -> Vec<Difference> {
     let sides = [
         (&contest.baseline, baseline),
         (&contest.candidate, candidate),
     ];
-    let [before, now] = sides.map(|(server, plan)| {
-        let variant = plan
-            .variants
-            .iter()
-            .find(|one| one.label == contest.variant);
-        directives(server, plan, variant.map_or(&[], |one| &one.directives))
+    let [before, now] = sides.map(|(server, experiment)| {
+        let variant = &experiment.variants[experiment.index_of(&contest.variant).unwrap_or(0)];
+        directives(server, &variant.plan, &variant.directives)
     });
     let mut found = differing(&before, &now);
-    found.extend(changed_variables(baseline, candidate));
+    found.extend(changed_variables(baseline.first(), candidate.first()));
     found.extend(comparable::plan_differences(baseline, candidate));
     found
 }

@@ -8,7 +8,7 @@ use cachebench_model::recording::records::Recording;
 #[must_use]
 pub fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option<Recording> {
     let (_, first) = recordings.first()?;
-    let mut merged = first.setup_of(variant).into_owned();
+    let mut merged = first.setup_of(variant);
     merged.variants.clear();
     for (name, recording) in recordings {
         let pairs = matching_variants(first, recording);

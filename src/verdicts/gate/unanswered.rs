@@ -37,10 +37,10 @@ fn of_variant(
     index: usize,
     variant: &VariantRecord,
 ) -> Option<UnansweredGate> {
-    let phases = recording.plan.phases.iter().enumerate();
+    let phases = recording.first_plan().phases.iter().enumerate();
     let limited = phases.filter(|(phase, _)| {
         let metric = AnyMetric::Phase(*phase, Part::Whole, PhaseMeasure::Unanswered);
-        stance(&recording.plan, index, metric) != Stance::Unexpected
+        stance(recording.experiment.plan(index), metric) != Stance::Unexpected
     });
     let limited: Vec<&str> = limited.map(|(_, phase)| phase.name.as_str()).collect();
     let repetitions = variant.repetitions.iter();
@@ -76,7 +76,13 @@ mod tests {
     fn frozen() -> Recording {
         let mut recording = zipf_read();
         let phases = "keys: { count: 9 }\nphases: [save: {}, mix: { operations: get, count: 9 }]\n";
-        recording.plan.phases = cachebench_workload::parse(phases).unwrap().phases;
+        for own in recording.experiment.plans_mut() {
+            own.phases = cachebench_workload::parse(phases)
+                .unwrap()
+                .first()
+                .phases
+                .clone();
+        }
         let mix = &mut recording.variants[0].repetitions[0].phases[1];
         mix.in_flight = 20;
         mix.errors.insert("timeout".to_owned(), 3);
@@ -101,7 +107,7 @@ mod tests {
     fn unanswered_requests_are_errors_with_their_own_metric() {
         let held = |text: &str| {
             let mut recording = frozen();
-            let objectives = objective("--objective", text, &recording.plan).unwrap();
+            let objectives = objective("--objective", text, recording.first_plan()).unwrap();
             demand(&mut recording, &objectives);
             recording.expectations.last().unwrap().clone()
         };
@@ -114,7 +120,8 @@ mod tests {
     #[test]
     fn a_limit_set_by_the_user_replaces_the_default() {
         let mut recording = frozen();
-        let objectives = objective("--objective", "error_rate < 1%", &recording.plan).unwrap();
+        let objectives =
+            objective("--objective", "error_rate < 1%", recording.first_plan()).unwrap();
         demand(&mut recording, &objectives);
         assert!(decide(&recording).is_empty());
     }

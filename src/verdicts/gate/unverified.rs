@@ -34,7 +34,7 @@ pub(super) fn of_run(recording: &Recording) -> Vec<Gap> {
 /// The name of the check for a warning after which the results are not those of the workload as it was written.
 fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
     use warning::Kind as Of;
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let limits =
         |is_it: fn(AnyMetric) -> bool| plan.expect.iter().flat_map(|one| one.metrics()).any(is_it);
     // An objective for the recovery announces that the server may be restarted or replaced.
@@ -104,7 +104,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
 
 /// Whether the workload limits the recovery in every phase that had the outage.
 fn has_recovery_limit(outage: &Warning, recording: &Recording) -> bool {
-    let plan = &recording.plan;
+    let plan = recording.first_plan();
     let mut phases = outage
         .places
         .iter()
@@ -140,7 +140,7 @@ fn failed_events(recording: &Recording) -> impl Iterator<Item = Gap> {
 }
 
 fn lost_writes(recording: &Recording) -> Option<Gap> {
-    recording.plan.read_back.then_some(())?;
+    recording.first_plan().read_back.then_some(())?;
     let all = || recording.repetitions();
     let found = || all().filter_map(|one| one.read_back.as_ref());
     let applied = all()
@@ -199,7 +199,8 @@ fn values(recording: &Recording) -> Option<Gap> {
     let returns_values = |one: &Operation| {
         matches!(one.effect, Effect::Read | Effect::ReadMany) && !one.uses_elements()
     };
-    let is_asked = !recording.plan.read_back || recording.plan.operations().any(returns_values);
-    (recording.plan.values.are_verified() && is_asked && has_hits && !has_verified)
+    let is_asked = !recording.first_plan().read_back
+        || recording.first_plan().operations().any(returns_values);
+    (recording.first_plan().values.are_verified() && is_asked && has_hits && !has_verified)
         .then(|| gap("corrupt", detail.to_owned()))
 }

@@ -138,7 +138,9 @@ pub(super) fn warn_of_unused_labels(plan: &Plan, cx: &Context<'_>) {
 mod tests {
     fn with_labels(labels: &str) -> Result<super::Plan, String> {
         let yaml = format!("keys: 9\nphases: [ save, read ]\nlabels: {labels}");
-        crate::parse(&yaml).map_err(|problems| problems.to_string())
+        crate::parse(&yaml)
+            .map_err(|problems| problems.to_string())
+            .map(|experiment| experiment.first().clone())
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::modes;
 use crate::context::Context;
-use crate::from_yaml::{FromYaml, Node, ProblemList, Spanned};
+use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::quantity::{Count, PositiveDuration};
 use crate::syntax::{
@@ -14,16 +14,14 @@ use crate::target_url::Program;
 use cachebench_model::limits;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{
-    self, ApplicationAction, ApplicationEvent, CachePlace, Database, Directive, LocalCache,
-    LocalCapacity, Origin, Phase, Plan,
+    self, ApplicationAction, ApplicationEvent, CachePlace, Database, LocalCache, LocalCapacity,
+    Origin, Phase, Plan,
 };
 use cachebench_support::url::libpq;
 use cachebench_support::words;
 
 /// The number of pages for which a local cache has room by default.
 const LOCAL_PAGES: u64 = 1000;
-/// The settings of an application that `compare` accepts.
-pub(super) const COMPARED: [&str; 5] = ["cache", "servers", "balance", "on_write", "single_flight"];
 
 /// The application of the workload, or none if the requests go to the cache itself.
 pub(super) fn application(
@@ -206,48 +204,6 @@ fn action(event: &Event, span: Span, servers: u64, cx: &Context<'_>) -> Option<A
     action
 }
 
-/// The application with another value for one of its settings, such as `cache`. The error is a message for the user.
-pub(super) fn with_setting(
-    application: &plan::Application,
-    Directive { name, value }: &Directive,
-) -> Result<plan::Application, String> {
-    let mut application = application.clone();
-    let (node, problems) = (Node::scalar(Span::default(), value), ProblemList::default());
-    let is_valid = match name.as_str() {
-        "cache" => set(&mut application.cache, &node, &problems),
-        "balance" => set(&mut application.balance, &node, &problems),
-        "on_write" => set(&mut application.on_write, &node, &problems),
-        "single_flight" => set(&mut application.single_flight, &node, &problems),
-        _ => {
-            let servers = value
-                .parse()
-                .ok()
-                .filter(|count| (1..=limits::APPLICATION_SERVERS).contains(count));
-            application.servers = servers.unwrap_or_default() as u32;
-            servers.is_some()
-        }
-    };
-    if is_valid {
-        return Ok(application);
-    }
-    let message = problems
-        .into_problems()
-        .into_iter()
-        .next()
-        .map(|problem| problem.message);
-    Err(message.unwrap_or_else(|| {
-        format!(
-            "`{value}` is not a number of application servers; write one from 1 to {}",
-            limits::APPLICATION_SERVERS
-        )
-    }))
-}
-
-fn set<T: FromYaml>(setting: &mut T, node: &Node, problems: &ProblemList) -> bool {
-    let value = T::from_yaml(node, problems);
-    value.map(|value| *setting = value).is_some()
-}
-
 /// Reports settings that have no effect with an application, or that its target cannot have.
 pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     if plan.application.is_some() {
@@ -274,23 +230,21 @@ fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
 fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let is_embedded = plan.target.is_embedded();
     let is_endpoint = plan.target.is_external();
-    let places = plan.variants.iter();
-    let places = places.filter_map(|variant| Some(plan.application_of(Some(variant))?.cache));
-    let places: Vec<CachePlace> = places.collect();
+    let Some(application) = &mut plan.application else {
+        return;
+    };
+    let is_distributed = application.cache == CachePlace::Distributed;
     if plan.target.is_cluster() && is_endpoint {
-        if places.iter().any(|place| *place != CachePlace::Distributed) {
+        if !is_distributed {
             let message = "the target is a cluster, which allows only cache: distributed; write the address of a single server to compare \
                 others";
             cx.report(cx.target_span(workload), message);
         }
-    } else if is_endpoint && places.contains(&CachePlace::Distributed) {
+    } else if is_endpoint && is_distributed {
         let note = "the `distributed` cache is a cluster of embedded servers, because the target is a single server";
         plan.warnings.push(note.to_owned());
     }
-    let variants = plan.variants.iter_mut();
-    let variants = variants.filter_map(|variant| variant.application.as_mut());
-    let mut applications: Vec<_> = variants.chain(&mut plan.application).collect();
-    if is_embedded || !applications.iter().any(|one| one.stops_cache()) {
+    if is_embedded || !application.stops_cache() {
         return;
     }
     if cx.target.is_none() {
@@ -298,11 +252,9 @@ fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         cx.report(cx.target_span(workload), message);
         return;
     }
-    for application in &mut applications {
-        application
-            .events
-            .retain(|event| !event.action.stops_cache());
-    }
+    application
+        .events
+        .retain(|event| !event.action.stops_cache());
     let [_, ignored] = Plan::NO_EVENTS;
     plan.warnings.push(format!("{ignored} that stop the cache or start it again, because that is only possible with the embedded server"));
 }

@@ -54,25 +54,15 @@ fn written<T: Copy>(setting: &Spanned<T>) -> Option<T> {
 
 /// Reports client libraries without a cluster, and lost replies without a client library.
 pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
-    let clients = plan.variants.iter().map(|variant| plan.client_of(variant));
-    let span = workload
-        .client
-        .span()
-        .or(workload.compare.span())
-        .unwrap_or_default();
-    let (mut are_plain, mut are_libraries) = (false, false);
-    for client in clients {
-        are_plain |= client.is_plain();
-        are_libraries |= !client.is_plain();
-    }
-    if plan.application.is_none() && are_libraries && !plan.has_hash_slots() {
+    let span = workload.client.span().unwrap_or_default();
+    if plan.application.is_none() && !plan.client.is_plain() && !plan.has_hash_slots() {
         cx.report(span, "`client` needs a cluster, because client libraries differ in how they react to its failures; write target: \
             embedded-cluster, or remove `client`");
     }
     let loses_replies = plan
         .loads()
         .any(|load| load.lost_replies != LostReplies::None);
-    if loses_replies && are_plain {
+    if loses_replies && plan.client.is_plain() {
         let message = "`lost_replies` needs a client library in every variant; write its name, as in client: redis-py-8.2, or remove \
             `lost_replies`";
         cx.report(workload.phases.span().unwrap_or_default(), message);

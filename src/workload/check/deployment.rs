@@ -123,26 +123,23 @@ pub(super) fn check(plan: &mut Plan, servers: &Servers, workload: &Workload, cx:
     if *servers == Servers::Plain {
         return;
     }
-    let varies = |size: fn(&plan::Variant) -> Option<u32>| {
-        plan.variants.iter().any(|one| size(one).is_some())
-    };
     match servers {
         Servers::Sharded(_) if plan.phases.iter().any(Phase::publishes) => {
             report(
                 "sharded servers do not pass published messages to each other; write one server or a cluster as the target",
             );
         }
-        Servers::Sharded(_) if varies(|one| one.replicas) => {
+        Servers::Sharded(_) if cx.compared.has("replicas") => {
             report("sharded servers have no replicas; remove `replicas` from `compare`");
         }
         Servers::Sharded(_)
-            if varies(|one| one.masters) && plan.capacity != Capacity::AsConfigured =>
+            if cx.compared.has("masters") && plan.capacity != Capacity::AsConfigured =>
         {
             report(
                 "`capacity` needs the same number of servers in all variants; limit each server with `maxmemory` instead",
             );
         }
-        Servers::Replicated { .. } if varies(|one| one.masters) => {
+        Servers::Replicated { .. } if cx.compared.has("masters") => {
             report(
                 "this target has a single master; remove `masters` from `compare`, or write target: embedded-cluster",
             );

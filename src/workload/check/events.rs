@@ -11,7 +11,7 @@ use crate::quantity::{Name, SlotRange};
 use crate::syntax::{self, Workload};
 use cachebench_model::limits;
 use cachebench_model::plan::{
-    ClusterAction, ClusterNode, Event, Phase, Resize, Servers, SlotMove, Target, Variant,
+    ClusterAction, ClusterNode, Event, Phase, Resize, Servers, SlotMove, Target,
 };
 use cachebench_support::words;
 
@@ -47,16 +47,8 @@ enum Nodes {
 
 impl Nodes {
     /// The result is none for a single server.
-    fn of((target, servers): (&Target, &Servers), variants: &[Variant]) -> Option<Self> {
-        // An event must be possible in every variant, so the smallest size counts.
-        let size = target.cluster_size().map(|(masters, replicas)| {
-            let masters = variants.iter().map(|one| one.masters.unwrap_or(masters));
-            let replicas = variants.iter().map(|one| one.replicas.unwrap_or(replicas));
-            (
-                masters.min().unwrap_or_default(),
-                replicas.min().unwrap_or_default(),
-            )
-        });
+    fn of(target: &Target, servers: &Servers) -> Option<Self> {
+        let size = target.cluster_size();
         let listed = target
             .endpoint()
             .map_or(0, |endpoint| endpoint.addresses().len() as u32);
@@ -116,20 +108,16 @@ impl Nodes {
     }
 
     /// What is wrong with the order of the `events` that add and remove servers.
-    fn resize_problem(self, events: &[Event], variants: &[Variant]) -> Option<String> {
+    fn resize_problem(self, events: &[Event]) -> Option<String> {
         let masters = match self {
             Self::Sharded { servers, .. } => return resize::problem(events, servers, "server"),
             Self::Local { masters, .. } => masters,
             Self::Endpoint | Self::Replicated { .. } => return None,
         };
-        let most = variants
-            .iter()
-            .filter_map(|one| one.masters)
-            .fold(masters, u32::max);
-        match Resize::absent_at_start(events).find(|server| *server <= most) {
+        match Resize::absent_at_start(events).find(|server| *server <= masters) {
             Some(server) => Some(format!(
                 "master {server} has hash slots from the start; write add: master {}",
-                most + 1
+                masters + 1
             )),
             None => resize::problem(events, masters, "master"),
         }
@@ -141,7 +129,6 @@ impl Nodes {
 pub(super) fn events(
     workload: &Workload,
     (target, servers): (&Target, &Servers),
-    variants: &[Variant],
     phases: &[Phase],
     cx: &Context<'_>,
 ) -> Vec<Event> {
@@ -149,7 +136,7 @@ pub(super) fn events(
         Some((events, span)) if !events.is_empty() => (events, span),
         _ => return Vec::new(),
     };
-    let nodes = match Nodes::of((target, servers), variants) {
+    let nodes = match Nodes::of(target, servers) {
         Some(nodes) => nodes,
         _ if cx.target.is_some() => {
             let [ignored, _] = cachebench_model::plan::Plan::NO_EVENTS;
@@ -180,10 +167,10 @@ pub(super) fn events(
     });
     let mut events: Vec<Event> = events.collect();
     events.sort_by_key(|event| (event.phase, event.at));
-    if let Some(message) = nodes.resize_problem(&events, variants) {
+    if let Some(message) = nodes.resize_problem(&events) {
         cx.report(span, message);
     }
-    let runs_again = workload.repeat.value().0 > 1 || variants.len() > 1;
+    let runs_again = workload.repeat.value().0 > 1 || cx.compared.count() > 1;
     if matches!(nodes, Nodes::Endpoint)
         && runs_again
         && let Some(back) = missing_way_back(&events)

@@ -1,16 +1,15 @@
 //! Expectations: their expressions, and the variants to which they apply.
 
-use super::compare::parts_of_label;
 use crate::context::Context;
-use crate::directives::as_servers_read;
 use crate::expression;
 use crate::from_yaml::Spanned;
+use crate::problem::Span;
 use crate::syntax::{Expect, Workload};
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
-use cachebench_model::plan::{Expectation, Plan, Variant};
+use cachebench_model::plan::{Expectation, Plan};
 use cachebench_support::words;
 
-/// Parses the expectations in the workload file. They refer to the phases and variants of `plan`, which is complete
+/// Parses the expectations in the workload file. They refer to the phases of `plan`, which is complete
 /// except for its expectations.
 pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -> Vec<Expectation> {
     let mut expectations = Vec::new();
@@ -18,26 +17,22 @@ pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -
         match expect.get() {
             Some((Expect::Everywhere(text), span)) => {
                 // In quotes, a variant with its expectation is a text and not a map.
-                let (variants, text) = match text.split_once(": ") {
-                    Some((variant, text)) => {
-                        let variant = Spanned::new(span, variant.to_owned());
-                        (variants(&variant, &plan.variants, cx), text.trim_start())
-                    }
-                    None => ((0..plan.variants.len()).collect(), text.as_str()),
+                let (variant, text) = match text.split_once(": ") {
+                    Some((variant, text)) => (Some((variant, span)), text.trim_start()),
+                    None => (None, text.as_str()),
                 };
                 let text = Spanned::new(span, text.to_owned());
-                expectations.extend(expectation(&text, &variants, plan, cx));
+                expectations.extend(for_variant(variant, &text, plan, cx));
             }
             Some((Expect::In(entries), _)) => {
                 for (variant, text) in &entries.0 {
-                    let variants = variants(variant, &plan.variants, cx);
-                    expectations.extend(expectation(text, &variants, plan, cx));
+                    let variant = variant.get().map(|(name, span)| (name.as_str(), span));
+                    expectations.extend(for_variant(variant, text, plan, cx));
                 }
             }
             None => {}
         }
     }
-    expectations.retain(|one| !one.variants.is_empty());
     expectations
 }
 
@@ -61,33 +56,27 @@ fn is_replaced(label: &str, cx: &Context<'_>) -> bool {
     replaced.any(|name| setting.is_none_or(|setting| name.ends_with(setting)))
 }
 
-/// The indices of the variants to which an expectation applies. `name` is the label of a variant, or one of the
-/// compared values, such as `allkeys-lru`.
-fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<usize> {
-    let Some((name, span)) = name.get() else {
-        return Vec::new();
+/// Parses an expectation for the variants with a name, or for all. It is left out if no variant has this name.
+fn for_variant(
+    variant: Option<(&str, Span)>,
+    text: &Spanned<String>,
+    plan: &Plan,
+    cx: &Context<'_>,
+) -> Vec<Expectation> {
+    let mut all = expectation(text, plan, cx);
+    let Some((name, span)) = variant else {
+        return all;
     };
-    // `--capacity` takes the place of a compared `maxmemory`.
-    let as_capacity = name.replacen("maxmemory ", "capacity ", 1);
-    let has_name = |variant: &Variant| {
-        let mut directives = variant.directives.iter();
-        variant.label == *name
-            || parts_of_label(variant).any(|part| part == name || part == as_capacity)
-            || directives.any(|one| {
-                let value = name.strip_prefix(one.name.as_str()).unwrap_or(name);
-                one.value == as_servers_read(&one.name, value.trim_start())
-            })
-    };
-    let found: Vec<usize> = (0..all.len())
-        .filter(|index| has_name(&all[*index]))
-        .collect();
-    if found.is_empty() && span.source == 0 && is_replaced(name, cx) {
+    if (0..cx.compared.count()).any(|variant| cx.compared.has_name(variant, name)) {
+        for expectation in &mut all {
+            expectation.is_for_other_variants = !cx.compared.has_name(cx.variant, name);
+        }
+        return all;
+    }
+    if span.source == 0 && is_replaced(name, cx) {
         cx.warn(format!("the expectations for `{name}` are not checked, because the command line leaves this variant out"));
-    } else if found.is_empty() {
-        let mut known: Vec<&str> = all.iter().flat_map(parts_of_label).collect();
-        known.sort();
-        known.dedup();
-        let message = match known.as_slice() {
+    } else {
+        let message = match cx.compared.labels().as_slice() {
             [] => format!(
                 "unknown variant `{name}`, because the workload has no `compare`; write the expectation without `{name}:`"
             ),
@@ -95,16 +84,11 @@ fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<us
         };
         cx.report(span, message);
     }
-    found
+    Vec::new()
 }
 
 /// A text without a phase is for the only measured phase that has its metric, and a failure is also one in a warm-up.
-fn expectation(
-    text: &Spanned<String>,
-    variants: &[usize],
-    plan: &Plan,
-    cx: &Context<'_>,
-) -> Vec<Expectation> {
+fn expectation(text: &Spanned<String>, plan: &Plan, cx: &Context<'_>) -> Vec<Expectation> {
     let Some((text, span)) = text.get() else {
         return Vec::new();
     };
@@ -120,8 +104,6 @@ fn expectation(
             all.clear();
         }
     }
-    all.iter_mut()
-        .for_each(|expectation| expectation.variants = variants.to_vec());
     all
 }
 
@@ -161,8 +143,8 @@ expect:
 ";
         let plan = load("w.yaml", text, &Changes::default())
             .unwrap_or_else(|problems| panic!("{problems}"));
-        let variants: Vec<_> = plan.expect.iter().map(|one| &one.variants).collect();
-        assert_eq!(variants, [&vec![0, 1], &vec![1, 3], &vec![2, 3]]);
-        assert_eq!(plan.expect[2].text, "save.errors == 0");
+        let variants = [0, 1, 2].map(|index| plan.expected_in(index));
+        assert_eq!(variants, [[0, 1], [1, 3], [2, 3]]);
+        assert_eq!(plan.first().expect[2].text, "save.errors == 0");
     }
 }

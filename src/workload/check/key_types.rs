@@ -310,7 +310,8 @@ mod tests {
             "keys: {{ count: 9, type: hash }}\nphases: [ {first}, mix: {{ operations: 'HMGET {{key}} {{field}}', count: 9 }} ]"
         );
         let plan = crate::parse(&yaml).unwrap();
-        let Argument::One(parts) = &plan.loads().last().unwrap().operations[0].words[2] else {
+        let Argument::One(parts) = &plan.first().loads().last().unwrap().operations[0].words[2]
+        else {
             panic!("a field is one argument");
         };
         parts[1].clone()

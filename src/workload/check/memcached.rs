@@ -56,9 +56,8 @@ pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         // They were refused, and a later check would ask for a permission that cannot help.
         plan.capacity = Capacity::AsConfigured;
         plan.directives.clear();
-        (plan.variants.iter_mut()).for_each(|variant| variant.directives.clear());
     } else {
-        for problem in convert_directives(plan, cx) {
+        for problem in convert_directives(plan, workload, cx) {
             cx.report(span, problem);
         }
         warn_about_pages(plan, cx);
@@ -74,13 +73,17 @@ pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
 }
 
 /// Gives the values of all directives the form that memcached reads, and returns the problems among them.
-fn convert_directives(plan: &mut Plan, cx: &Context<'_>) -> BTreeSet<String> {
+fn convert_directives(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) -> BTreeSet<String> {
     let mut problems = BTreeSet::new();
     plan.directives
         .retain_mut(|directive| match convert(directive) {
             Ok(()) => true,
             // They were written for the server in the file, which the command line has replaced.
-            Err(_) if cx.target.is_some() && !OPTIONS.contains(&directive.name.as_str()) => {
+            Err(_)
+                if cx.target.is_some()
+                    && super::compare::span_of(&directive.name, workload).is_none()
+                    && !OPTIONS.contains(&directive.name.as_str()) =>
+            {
                 let name = &directive.name;
                 cx.ignore_in_target(name, format!(
                     "the run ignores the directive `{name}`, because memcached has no such option"
@@ -92,12 +95,7 @@ fn convert_directives(plan: &mut Plan, cx: &Context<'_>) -> BTreeSet<String> {
                 false
             }
         });
-    let compared = plan
-        .variants
-        .iter_mut()
-        .flat_map(|variant| &mut variant.directives);
-    problems.extend(compared.filter_map(|directive| convert(directive).err()));
-    let mut all = plan.all_directives();
+    let mut all = plan.directives.iter();
     if plan.capacity != Capacity::AsConfigured && all.any(|one| one.name == "memory-limit") {
         problems.insert(
             "`capacity` and `memory-limit` both set the memory of memcached; remove one of them"

@@ -40,7 +40,6 @@ mod transactions;
 mod value_options;
 mod values;
 
-pub(super) use compare::{ONLY, label_of_directive};
 pub(super) use expectations::{needs_read_back, needs_survival};
 pub(super) use read_back::enable as enable_read_back;
 pub(super) use spawn_command::masked_line;
@@ -62,9 +61,9 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let phases = phases::phases(workload, &keys, &values, &traffic, cx);
     let application = application::application(workload, &phases, cx);
     let driven = target::target(&workload.target, &phases, application.is_some(), cx);
-    let (target, servers) = (driven.target, driven.servers);
-    let variants = compare::variants(&workload.compare, &target, application.as_deref(), cx);
-    let of_cluster = || events::events(workload, (&target, &servers), &variants, &phases, cx);
+    let target = compare::resize(driven.target, workload, cx);
+    let servers = driven.servers;
+    let of_cluster = || events::events(workload, (&target, &servers), &phases, cx);
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
     let mut plan = Plan {
@@ -88,7 +87,6 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         settle: workload.settle.value(),
         phases: replay::with_prefix(&prefix, phases),
         read_back: false,
-        variants,
         repeat: workload.repeat.value().0 as u32,
         expect: Vec::new(),
         stop_if: Vec::new(),
@@ -115,11 +113,9 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         survival_csv: survival::csv(workload),
         answer: Vec::new(),
         labels: answer::labels(workload, cx),
-        compared: None,
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
         unknown_settings: Vec::new(),
-        later_labels: Default::default(),
     };
     complete(&mut plan, (&servers, &mut traffic), workload, cx);
     plan
@@ -138,6 +134,7 @@ fn complete(
         plan.servers = servers.clone();
     }
     target::set_policy(plan, workload, cx);
+    compare::set_directives(plan, workload, cx);
     key_ttl::check(plan, workload, cx);
     deployment::check(plan, servers, workload, cx);
     target::set_nominal_rate(plan, workload, cx);

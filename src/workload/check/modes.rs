@@ -28,7 +28,7 @@ pub(super) fn span(refusal: &Refusal, workload: &Workload, cx: &Context<'_>) -> 
     };
     let span = match refusal.at {
         At::Target => Some(cx.target_span(workload)),
-        At::Client => workload.client.span().or(workload.compare.span()),
+        At::Client => workload.client.span(),
         At::Capacity => workload.capacity.span(),
         At::Keys => workload.keys.span(),
         At::Values => workload.values.span().or(workload.keys.span()),

@@ -79,8 +79,9 @@ mod tests {
         let text = "keys: 9\nvalues: { fixed: 10b, contents: repeated }\nphases: [ save, save: { values: 20b } ]";
         let plan = parse(text).unwrap();
         let found: Vec<_> = plan
+            .first()
             .loads()
-            .map(|load| match plan.keys_and_values(load).1 {
+            .map(|load| match plan.first().keys_and_values(load).1 {
                 Values::Sized(values) => (values.sizes.clone(), load.options.values.is_repeated),
                 Values::Template(_) => panic!("a template"),
             })

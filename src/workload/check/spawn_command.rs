@@ -118,7 +118,7 @@ mod tests {
     fn line(target: &str) -> Result<String, String> {
         let text = format!("keys: 9\nphases: [ save ]\ntarget: {target}");
         let plan = crate::parse(&text).map_err(|problems| problems.to_string())?;
-        Ok(plan.spawn_command.line(&plan.target.name()))
+        Ok(plan.first().spawn_command.line(&plan.first().target.name()))
     }
 
     #[test]

@@ -106,7 +106,7 @@ pub(super) fn set_policy(plan: &mut Plan, workload: &Workload, cx: &Context<'_>)
         if plan.capacity != plan::Capacity::AsConfigured
             && is_ours
             && !plan.is_on_memcached()
-            && !plan.all_directives().any(is_policy)
+            && !plan.directives.iter().any(is_policy)
         {
             // It comes first, so that an included file can replace it.
             plan.directives.insert(
@@ -365,15 +365,6 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
         }
         (cx.try_directive)(&plan.target, directive)
     };
-    let compared = || plan.compared_directives();
-    let written = workload.compare.get().map(|(entries, _)| &entries.0);
-    let written = written.into_iter().flatten();
-    for (name, span) in written.filter_map(|(name, _)| name.get()) {
-        let mut values = compared().filter(|one| one.name.eq_ignore_ascii_case(name));
-        if let Some(message) = values.find_map(|one| support(one).unwrap_or_else(Some)) {
-            cx.report(span, message);
-        }
-    }
     let written = match workload.target.get() {
         Some((Target::Map(map @ (TargetMap::Embedded(_) | TargetMap::EmbeddedCluster(_))), _)) => {
             written_directives(map)
@@ -384,13 +375,15 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
         let names = written.iter().flat_map(|Entries(entries)| entries);
         let mut names = names.filter_map(|(name, _)| name.get());
         let place = names.find(|(name, _)| name.eq_ignore_ascii_case(&directive.name));
-        match (support(directive), place) {
-            (Ok(None), _) => {}
-            (Err(message), Some((_, span))) => cx.report(span, message),
-            (Ok(Some(message)) | Err(message), _) => cx.ignore_in_target(&directive.name, message),
+        let compared = super::compare::span_of(&directive.name, workload);
+        match (support(directive), compared, place) {
+            (Ok(None), ..) => {}
+            (Ok(Some(message)) | Err(message), Some(span), _)
+            | (Err(message), None, Some((_, span))) => cx.report(span, message),
+            (Ok(Some(message)) | Err(message), ..) => cx.ignore_in_target(&directive.name, message),
         }
     }
-    let all = || plan.all_directives();
+    let all = || plan.directives.iter();
     let appends = all().any(|one| one.name == "appendonly" && one.value == "yes");
     if appends && !all().any(|one| one.name == "dir") {
         cx.warn(
@@ -439,13 +432,8 @@ pub(super) fn divide_capacity(plan: &mut Plan) {
         return;
     }
     plan.capacity = plan::Capacity::AsConfigured;
-    let part = |masters: u64| Directive::new("maxmemory", bytes.div_ceil(masters).to_string());
-    plan.directives.push(part(plan.masters_of(None)));
-    for variant in &mut plan.variants {
-        variant
-            .directives
-            .extend(variant.masters.map(|masters| part(masters.into())));
-    }
+    let part = bytes.div_ceil(plan.masters()).to_string();
+    plan.directives.push(Directive::new("maxmemory", part));
 }
 
 /// Reports settings that are possible only on a cluster, or only on a single server.
@@ -522,13 +510,9 @@ fn needs_one_slot(plan: &Plan) -> Option<&Operation> {
     operations.find(|operation| operation.keys() > 1 && !commands::can_split(operation.command()))
 }
 
-/// Whether the target has replicas in every variant. A master that is already running may have some.
+/// Whether the target has replicas. A master that is already running may have some.
 fn has_replicas(plan: &Plan) -> bool {
-    let mut targets = plan
-        .variants
-        .iter()
-        .map(|variant| plan.target_of(Some(variant)));
-    targets.all(|target| match target {
+    match plan.cache_target() {
         plan::Target::Endpoint(endpoint) => {
             let Deployment { wire, servers } = endpoint.deployment;
             !wire.is_memcached() && !matches!(servers, Servers::Sharded(_))
@@ -536,5 +520,5 @@ fn has_replicas(plan: &Plan) -> bool {
         target => target
             .cluster_size()
             .is_some_and(|(_, replicas)| replicas > 0),
-    })
+    }
 }

@@ -65,8 +65,7 @@ pub(super) fn join(
 
 /// Reports the settings that only the load generator's own clients have.
 pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
-    let mut clients = plan.variants.iter().map(|variant| plan.client_of(variant));
-    if clients.all(|client| client.is_plain()) {
+    if plan.client.is_plain() {
         return;
     }
     let is_wait = |one: &Operation| {

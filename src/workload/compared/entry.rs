@@ -1,16 +1,22 @@
-//! One compared setting of the load or the target: its values, their labels, and the places in a workload at which they are written.
+//! One entry of `compare`: its values, their labels, and the places in a workload at which they are written.
 
-use crate::edits::places::{self, map_of, write_capacity};
+use crate::directives::as_servers_read;
+use crate::edits::places::{self, has_application, map_of, write_capacity};
 use crate::edits::precedence::{latest_source, write_below};
 use crate::from_yaml::{FromText, ProblemList};
-use crate::paths::{field, put};
+use crate::paths::{self, field, put};
 use crate::problem::Span;
 use crate::quantity::{self, Title};
+use crate::simulated_policy::is_script;
 use crate::yaml::{Content, Node};
 use cachebench_model::limits;
-use cachebench_model::plan::compared::{Dimension, SEPARATOR};
-use cachebench_model::plan::{Capacity, Target};
-use cachebench_support::words;
+use cachebench_model::plan::experiment::{Dimension, SEPARATOR};
+use cachebench_model::plan::{Capacity, ComparedValue, Target};
+use cachebench_support::{mask, words};
+
+const CLIENT: &str = "client";
+/// The settings of an application that `compare` accepts.
+const OF_APPLICATION: [&str; 5] = ["cache", "servers", "balance", "on_write", "single_flight"];
 
 /// One combination of the compared values.
 pub(crate) struct Combination {
@@ -22,9 +28,20 @@ pub(crate) struct Combination {
     pub(crate) has_later_values: bool,
 }
 
+impl Combination {
+    pub(super) fn new(tree: &Node) -> Self {
+        Self {
+            tree: tree.clone(),
+            target: None,
+            has_later_values: false,
+        }
+    }
+}
+
 pub(super) struct Entry {
-    /// One of [`Dimension::OF_THE_PLAN`], or the path of a setting of one key space.
-    pub(super) name: String,
+    /// The name in full and in lower case, at its position.
+    key: Node,
+    /// There is at least one.
     pub(super) items: Vec<Item>,
 }
 
@@ -36,7 +53,7 @@ pub(super) struct Item {
     pub(super) is_named: bool,
 }
 
-/// The setting that a key of `compare` stands for; `None` for a directive. `spaces` are the names of the key spaces.
+/// The setting of the load that a key of `compare` stands for; `None` for a directive. `spaces` are the names of the key spaces.
 pub(crate) fn name_of_entry(key: &str, spaces: &[String]) -> Option<String> {
     if key.starts_with(Dimension::OF_KEYS) {
         return Some(key.to_owned());
@@ -49,7 +66,7 @@ pub(crate) fn name_of_entry(key: &str, spaces: &[String]) -> Option<String> {
     }
     let name = match key.to_ascii_lowercase().as_str() {
         "value_size" | "value-size" => Dimension::VALUES,
-        key => Dimension::OF_THE_PLAN
+        key => Dimension::OF_THE_LOAD
             .into_iter()
             .find(|name| *name == key)?,
     };
@@ -58,17 +75,22 @@ pub(crate) fn name_of_entry(key: &str, spaces: &[String]) -> Option<String> {
 
 impl Entry {
     /// `None` if `values` has a problem, or no value at all, as after `--set compare.clients=`.
-    pub(super) fn read(name: &str, values: &Node, problems: &ProblemList) -> Option<Self> {
+    pub(super) fn read(key: Node, values: &Node, problems: &ProblemList) -> Option<Self> {
+        let name = key.text()?;
+        let is_of_the_load = Dimension::is_of_the_load(name);
         let unnamed = |node: Node| Item {
-            label: label(name, &node),
+            label: if is_of_the_load {
+                label(name, &node)
+            } else {
+                label_of_directive(name, &node)
+            },
             node,
             is_named: false,
         };
         let mut items: Vec<Item> = match &values.content {
             Content::Nothing => return None,
-            Content::Scalar(_) => vec![unnamed(values.clone())],
             Content::List(nodes) => nodes.iter().cloned().map(unnamed).collect(),
-            Content::Map(entries) => match entries.as_slice() {
+            Content::Map(entries) if is_of_the_load => match entries.as_slice() {
                 // `{ keys: [1k, 2k] }` is short for `[{ keys: 1k }, { keys: 2k }]`.
                 [
                     (
@@ -87,6 +109,7 @@ impl Entry {
                     .map(|entry| named(entry, problems))
                     .collect::<Option<_>>()?,
             },
+            _ => vec![unnamed(values.clone())],
         };
         if !(1..=limits::VARIANTS).contains(&items.len()) {
             let (count, most) = (
@@ -102,54 +125,92 @@ impl Entry {
                 item.label = format!("{} #{}", item.label, index + 1);
             }
         }
-        Some(Self {
-            name: name.to_owned(),
-            items,
-        })
+        Some(Self { key, items })
     }
 
-    pub(super) fn dimension(&self) -> Dimension {
-        let numbers = self.items.iter().map(|item| number(&self.name, &item.node));
-        let numbers: Vec<(f64, &str)> = numbers.collect::<Option<_>>().unwrap_or_default();
-        let has_one_unit = numbers.windows(2).all(|pair| pair[0].1 == pair[1].1);
-        Dimension {
-            name: self.name.clone(),
-            labels: self.items.iter().map(|item| item.label.clone()).collect(),
-            numbers: numbers
-                .iter()
-                .filter(|_| has_one_unit)
-                .map(|(number, _)| *number)
-                .collect(),
+    pub(super) fn name(&self) -> &str {
+        self.key.text().unwrap_or_default()
+    }
+
+    pub(super) fn value(&self, item: &Item) -> ComparedValue {
+        let number = |item: &Item| number(self.name(), &item.node);
+        let has_one_unit = |(_, unit): &(f64, &str)| {
+            let mut all = self.items.iter().map(number);
+            all.all(|other| other.is_some_and(|(_, other)| other == *unit))
+        };
+        ComparedValue {
+            name: self.name().to_owned(),
+            label: item.label.clone(),
+            number: number(item).filter(has_one_unit).map(|(number, _)| number),
         }
     }
 
-    /// Writes the value with the index `value` into the workload.
-    pub(super) fn write(
-        &self,
-        value: usize,
-        combination: &mut Combination,
-        problems: &ProblemList,
-    ) {
-        let Some(Item { node, .. }) = self.items.get(value) else {
-            return;
-        };
-        let written = match self.name.as_str() {
+    /// Whether an expectation means this value by `name`.
+    pub(super) fn is_called(&self, item: &Item, name: &str) -> bool {
+        let setting = self.name();
+        // `--capacity` takes the place of a compared `maxmemory`.
+        if item.label == name || item.label == name.replacen("maxmemory ", "capacity ", 1) {
+            return true;
+        }
+        if Dimension::is_of_the_load(setting) {
+            return item.label.contains(mask::MASK)
+                && unmasked_label(&item.node).as_deref() == Some(name);
+        }
+        let value = name.strip_prefix(setting).unwrap_or(name).trim_start();
+        let own = item.node.text().unwrap_or_default();
+        as_servers_read(setting, own) == as_servers_read(setting, value)
+    }
+
+    /// Writes one of the values into the workload.
+    pub(super) fn write(&self, item: &Item, combination: &mut Combination, problems: &ProblemList) {
+        let node = &item.node;
+        let written = match self.name() {
             Dimension::TARGET => write_target(node, combination),
-            name => write_below(latest_source(node), &mut combination.tree, |tree| {
-                places::write_compared(name, node, tree)
-            }),
+            name if Dimension::is_of_the_load(name) => {
+                write_below(latest_source(node), &mut combination.tree, |tree| {
+                    places::write_compared(name, node, tree)
+                })
+            }
+            _ => self
+                .write_setup(node, &mut combination.tree)
+                .map(|()| false),
         };
         match written {
             Ok(has_later_values) => combination.has_later_values |= has_later_values,
             Err(message) => problems.report(node.span, message),
         }
     }
+
+    /// A directive or a number of nodes stays in `compare` as its only value, because it also applies to the server of `--target`.
+    fn write_setup(&self, node: &Node, tree: &mut Node) -> Result<(), String> {
+        let name = self.name();
+        if name == CLIENT {
+            put(tree, CLIENT, node.clone());
+        } else if OF_APPLICATION.contains(&name) {
+            if !has_application(tree) {
+                return Err(format!(
+                    "`compare` accepts `{name}` only with an application; write its settings, as in application: {{ servers: 3 }}"
+                ));
+            }
+            paths::set(
+                tree,
+                &format!("application.{name}"),
+                node.clone(),
+                node.span,
+            )?;
+        } else if let Some(Content::Map(entries)) =
+            paths::child(tree, places::COMPARE).map(|compare| &mut compare.content)
+        {
+            entries.push((self.key.clone(), node.clone()));
+        }
+        Ok(())
+    }
 }
 
 fn named((key, node): &(Node, Node), problems: &ProblemList) -> Option<Item> {
     let label = Title::from_text(key.text()?).and_then(|Title(label)| match label.contains(SEPARATOR) {
         true => Err(format!("a label cannot contain `{SEPARATOR}`, which stands between the labels of a variant; remove the spaces")),
-        false => Ok(cachebench_support::mask::excerpt(&label)),
+        false => Ok(mask::excerpt(&label)),
     });
     Some(Item {
         label: label
@@ -185,9 +246,33 @@ fn number(name: &str, node: &Node) -> Option<(f64, &'static str)> {
                 _ => Some((quantity::bytes(text).ok()? as f64, "bytes")),
             };
         }
-        _ => return None,
+        // A password can be a number.
+        _ if Dimension::is_of_the_load(name) || mask::directive(name, text) != text => return None,
+        _ => quantity::count(text)
+            .or_else(|_| quantity::bytes(text))
+            .ok()? as f64,
     };
     Some((number, ""))
+}
+
+/// A value such as `allkeys-lru` is its own label. A number or a short value is ambiguous alone, so the name stands before it, as in
+/// `maxmemory-samples 10`. A password is left out.
+fn label_of_directive(name: &str, node: &Node) -> String {
+    let text = node.text().unwrap_or_default();
+    let value = if is_script(text) {
+        text.trim_start_matches("./").to_owned()
+    } else {
+        as_servers_read(name, text)
+    };
+    if mask::directive(name, &value) != value {
+        return name.to_owned();
+    }
+    let is_word = value.starts_with(|letter: char| letter.is_ascii_alphabetic());
+    if is_word && value.len() > 3 && !["true", "false"].contains(&value.as_str()) {
+        value
+    } else {
+        format!("{name} {value}")
+    }
 }
 
 fn label(name: &str, node: &Node) -> String {
@@ -200,7 +285,7 @@ fn label(name: &str, node: &Node) -> String {
         (_, Some((text, _))) => format!("{name} {text}"),
         (_, None) => format!("{name} {}", words_of(node)),
     };
-    let label = cachebench_support::mask::one_line(&label).replace(SEPARATOR, "/");
+    let label = mask::one_line(&label).replace(SEPARATOR, "/");
     label.chars().take(limits::NAME_CHARACTERS).collect()
 }
 
@@ -234,7 +319,7 @@ fn label_of_target(node: &Node) -> Option<String> {
 }
 
 /// The label of a spawned program with its secrets, by which expectations may name it too.
-pub(super) fn unmasked_label(node: &Node) -> Option<String> {
+fn unmasked_label(node: &Node) -> Option<String> {
     match target_in(node)? {
         Target::Spawn { program } => Some(program.file_name()?.to_string_lossy().into_owned()),
         _ => None,

@@ -2,15 +2,11 @@
 
 use crate::{Changes, load, parse};
 use crate::{Edit, Setting};
-use cachebench_model::plan::{Capacity, Plan, Rate, Variant};
+use cachebench_model::plan::{Capacity, Experiment, Rate};
 
 const PHASES: &str = "keys: { count: 100 }\nphases: [ save, mix: { operations: { get: 50%, set: 50% }, count: 200 } ]\n";
 
-fn labels(plan: &Plan) -> Vec<&str> {
-    plan.variants.iter().map(|one| one.label.as_str()).collect()
-}
-
-fn compared(entries: &str) -> Plan {
+fn compared(entries: &str) -> Experiment {
     parse(&format!("{PHASES}compare: {{ {entries} }}")).unwrap()
 }
 
@@ -22,43 +18,32 @@ fn refusal(entries: &str) -> String {
 
 #[test]
 fn a_variant_has_the_plan_of_the_workload_with_its_values_written_out() {
-    let plan = compared(
+    let experiment = compared(
         "target: [spawn:redis-server, 'redis://cache:7000'], clients: [1, 4], pipeline: [2, 8], rate: [closed, 1k/s], \
          values: [10b, 1kb], ttl: [none, 30s]",
     );
-    assert_eq!(plan.variants.len(), 64);
+    assert_eq!(experiment.variants.len(), 64);
     let last = "cache:7000 / clients 4 / pipeline 8 / rate 1k/s / values 1kb / ttl 30s";
-    assert_eq!(labels(&plan).last(), Some(&last));
+    assert_eq!(experiment.labels().last(), Some(&last));
     let written = "target: redis://cache:7000\nkeys: { count: 100 }\nvalues: { fixed: 1kb }\nphases:\n  \
         - save: { clients: 4, pipeline: 8, ttl: 30s }\n  \
         - mix: { operations: { get: 50%, set: 50% }, count: 200, clients: 4, pipeline: 8, ttl: 30s, rate: 1k/s }";
-    let own = Plan {
-        variants: vec![Variant {
-            label: "run".to_owned(),
-            ..Variant::default()
-        }],
-        ..plan.of_variant(63).clone()
-    };
-    assert_eq!(own, parse(written).unwrap());
+    assert_eq!(experiment.plan(63), parse(written).unwrap().first());
 }
 
 #[test]
 fn directives_and_settings_combine_in_the_order_of_the_file() {
-    let plan = compared(
+    let experiment = compared(
         "capacity: [50, 2mb], maxmemory-policy: [allkeys-lru, allkeys-lfu], clients: [1, 2]",
     );
     assert_eq!(
-        labels(&plan)[3],
+        experiment.labels()[3],
         "capacity 50 keys / allkeys-lfu / clients 2"
     );
     let of = |index| {
-        let own = plan.of_variant(index);
+        let own = experiment.plan(index);
         let clients = own.loads().map(|load| load.clients).max().unwrap();
-        (
-            own.capacity,
-            own.variants[index].directives[0].value.clone(),
-            clients,
-        )
+        (own.capacity, own.directives[0].value.clone(), clients)
     };
     assert_eq!(of(3), (Capacity::Keys(50), "allkeys-lfu".to_owned(), 2));
     assert_eq!(
@@ -66,17 +51,17 @@ fn directives_and_settings_combine_in_the_order_of_the_file() {
         (Capacity::Bytes(2 << 20), "allkeys-lru".to_owned(), 1)
     );
     assert!(
-        plan.matrix().dimensions[0].numbers.is_empty(),
+        experiment.dimensions()[0].numbers.is_empty(),
         "keys and bytes share no axis"
     );
-    assert_eq!(plan.matrix().dimensions[2].numbers, [1.0, 2.0]);
+    assert_eq!(experiment.dimensions()[2].numbers, [1.0, 2.0]);
 }
 
 #[test]
 fn a_rate_leaves_out_the_phase_that_fills_the_cache() {
-    let plan = compared("rate: { poisson: [1k/s, 2k/s] }");
-    let rates: Vec<Rate> = plan
-        .of_variant(1)
+    let experiment = compared("rate: { poisson: [1k/s, 2k/s] }");
+    let rates: Vec<Rate> = experiment
+        .plan(1)
         .loads()
         .map(|load| load.pace.clone())
         .collect();
@@ -85,12 +70,12 @@ fn a_rate_leaves_out_the_phase_that_fills_the_cache() {
 
 #[test]
 fn a_target_can_have_a_label_and_a_capacity() {
-    let plan = compared(
+    let experiment = compared(
         "target: { small: { target: spawn:redis-server, capacity: 60 }, ours: { embedded: { maxmemory: 1mb } } }",
     );
-    assert_eq!(labels(&plan), ["small", "ours"]);
-    assert_eq!(plan.of_variant(0).capacity, Capacity::Keys(60));
-    let ours = plan.of_variant(1);
+    assert_eq!(experiment.labels(), ["small", "ours"]);
+    assert_eq!(experiment.plan(0).capacity, Capacity::Keys(60));
+    let ours = experiment.plan(1);
     assert_eq!(
         (ours.capacity, ours.directives.len()),
         (Capacity::AsConfigured, 1)
@@ -103,11 +88,12 @@ fn a_target_can_have_a_label_and_a_capacity() {
 
 #[test]
 fn passwords_reach_their_targets_and_nothing_that_is_shown() {
-    let plan = compared(
+    let experiment = compared(
         "target: ['redis://:first-secret@a', 'redis://:second-secret@b', { spawn: { program: redis-server, masterauth: third-secret } }]",
     );
     let password = |index| {
-        plan.of_variant(index)
+        experiment
+            .plan(index)
             .target
             .endpoint()
             .unwrap()
@@ -118,7 +104,8 @@ fn passwords_reach_their_targets_and_nothing_that_is_shown() {
         [password(0), password(1)],
         ["first-secret", "second-secret"]
     );
-    let shown = serde_json::to_string(&plan.clone().masked()).unwrap() + &crate::describe(&plan);
+    let shown = serde_json::to_string(&experiment.clone().masked()).unwrap()
+        + &crate::describe(&experiment);
     assert!(!shown.contains("secret"), "{shown}");
 }
 
@@ -157,25 +144,26 @@ fn the_command_line_replaces_compared_values() {
         ..Changes::default()
     };
     let text = format!("{PHASES}compare: {{ clients: [1, 2], pipeline: [1, 2] }}");
-    let plan = load("w.yaml", &text, &overrides).unwrap();
-    assert_eq!(labels(&plan), ["clients 3"]);
+    let experiment = load("w.yaml", &text, &overrides).unwrap();
+    assert_eq!(experiment.labels(), ["clients 3"]);
     assert!(
-        plan.loads()
+        experiment
+            .first()
+            .loads()
             .all(|load| (load.clients, load.pipeline) == (3, 7))
     );
-    assert!(matches!(&plan.warnings[..], [only] if only.starts_with("`pipeline` is not compared")));
+    assert!(
+        matches!(&experiment.first().warnings[..], [only] if only.starts_with("`pipeline` is not compared"))
+    );
 }
 
 #[test]
 fn a_compared_ttl_is_that_of_the_application() {
     let workload = "keys: 10\napplication: { servers: 2 }\nphases: [ read: { rate: 10/s, for: 1s } ]\ncompare: { ttl: [1s, 1m] }";
-    let plan = parse(workload).unwrap();
+    let experiment = parse(workload).unwrap();
     let ttl_s = |variant| {
-        let own = plan.of_variant(variant);
-        own.application_of(own.variants.get(variant))
-            .unwrap()
-            .ttl
-            .as_secs()
+        let application = experiment.plan(variant).application.as_ref();
+        application.unwrap().ttl.as_secs()
     };
     assert_eq!([ttl_s(0), ttl_s(1)], [1, 60]);
 }
@@ -188,10 +176,10 @@ fn a_setting_of_one_key_space_leaves_the_others_alone() {
         )
     };
     for entry in ["pages.ttl", "keys.pages.ttl"] {
-        let plan = crate::parse(&text(entry)).unwrap();
+        let experiment = crate::parse(&text(entry)).unwrap();
         let ttls = |variant| {
-            let spaces = &plan
-                .of_variant(variant)
+            let spaces = &experiment
+                .plan(variant)
                 .key_traffic
                 .as_ref()
                 .unwrap()
@@ -205,7 +193,7 @@ fn a_setting_of_one_key_space_leaves_the_others_alone() {
             [ttls(0), ttls(1)],
             [[after(1), after(60)], [after(5), after(60)]]
         );
-        assert_eq!(plan.variants[1].label, "pages.ttl 5m");
+        assert_eq!(experiment.variants[1].label, "pages.ttl 5m");
     }
     assert!(
         crate::parse(&text("keys.page.ttl"))
@@ -217,14 +205,14 @@ fn a_setting_of_one_key_space_leaves_the_others_alone() {
 
 #[test]
 fn the_label_of_a_spawned_program_has_no_secret() {
-    let plan = crate::parse(
+    let experiment = crate::parse(
         "keys: 9\nphases: [ save ]
 compare: { target: ['spawn:A=1 server', 'spawn:A=2 server', 'spawn:bin/server --requirepass a/b --hz 5', 'spawn:bin/server --hz 5'] }
 expect: [ A=2 server: save.errors == 0 ]",
     )
     .unwrap();
     assert_eq!(
-        labels(&plan),
+        experiment.labels(),
         [
             "A=*** server #1",
             "A=*** server #2",
@@ -232,5 +220,5 @@ expect: [ A=2 server: save.errors == 0 ]",
             "server --hz 5"
         ]
     );
-    assert_eq!(plan.expect[0].variants, [1]);
+    assert_eq!(experiment.expected_in(0), [1]);
 }

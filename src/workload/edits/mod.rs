@@ -14,7 +14,7 @@ use crate::loader::Loader;
 use crate::paths::{self, child, field};
 use crate::problem::Span;
 use crate::yaml::{self, Content, Node};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use places::COMPARE;
 use precedence::{latest_source, set_for, write_below};
 

@@ -10,7 +10,7 @@ use crate::quantity;
 use crate::syntax::Distribution;
 use crate::yaml::{Content, Node};
 use crate::{ttl, ttl_patterns};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Target};
 use cachebench_support::words;
 
@@ -508,7 +508,7 @@ fn has_rate_of_keys(tree: &mut Node) -> bool {
             .all(|(kind, settings)| kind == "traffic" && field(settings, Dimension::RATE).is_none())
 }
 
-fn has_application(tree: &Node) -> bool {
+pub(crate) fn has_application(tree: &Node) -> bool {
     field(tree, "application").is_some() || field(tree, "origin").is_some()
 }
 

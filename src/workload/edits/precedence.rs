@@ -8,8 +8,8 @@ use crate::directives::{POLICY, full_name};
 use crate::paths::{child, field};
 use crate::problem::Span;
 use crate::yaml::{self, Content, Node};
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::MEMORY_LIKE;
-use cachebench_model::plan::compared::Dimension;
 
 type Entries = Vec<(Node, Node)>;
 

@@ -1,7 +1,7 @@
 //! An option gives the plan that the same setting gives in a file.
 
 use crate::{Changes, Edit, Resolved, Setting, parse, resolve};
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::Experiment;
 
 /// In `options`, a `;` stands between the values of a list.
 fn resolved(text: &str, options: &[(Setting, &str)]) -> Result<Resolved, String> {
@@ -27,12 +27,8 @@ fn resolved(text: &str, options: &[(Setting, &str)]) -> Result<Resolved, String>
     .map_err(|problems| problems.to_string())
 }
 
-fn plan(text: &str, options: &[(Setting, &str)]) -> Plan {
-    resolved(text, options).unwrap().plan
-}
-
-fn labels(plan: &Plan) -> Vec<&str> {
-    plan.variants.iter().map(|one| one.label.as_str()).collect()
+fn plan(text: &str, options: &[(Setting, &str)]) -> Experiment {
+    resolved(text, options).unwrap().experiment
 }
 
 const MIX: &str =
@@ -60,12 +56,12 @@ fn an_option_gives_the_plan_of_the_file_with_that_setting() {
     for (text, setting, value, old, new) in cases {
         let edited = resolved(text, &[(setting, value)]).unwrap();
         assert_eq!(
-            edited.plan,
+            edited.experiment,
             parse(&text.replace(old, new)).unwrap(),
             "{setting:?}"
         );
         assert_eq!(
-            edited.plan,
+            edited.experiment,
             parse(&edited.text(&mut Default::default())).unwrap(),
             "the printed workload of {setting:?}"
         );
@@ -80,9 +76,9 @@ fn lists_are_compared_in_the_order_of_their_settings() {
         (Setting::Zipf, "0;0.8"),
     ];
     let edited = resolved(MIX, &options).unwrap();
-    assert_eq!(labels(&edited.plan)[1], "zipf 0 / clients 2 / hz 10");
+    assert_eq!(edited.experiment.labels()[1], "zipf 0 / clients 2 / hz 10");
     assert_eq!(
-        edited.plan,
+        edited.experiment,
         parse(&edited.text(&mut Default::default())).unwrap()
     );
 }
@@ -100,8 +96,10 @@ fn set_wins_over_an_option_wherever_the_workload_has_the_setting() {
     ];
     for (setting, value, set) in cases {
         let mut both = plan(MIX, &[(Setting::Path, set), (setting, value)]);
-        assert!(both.warnings[0].contains("--set wins"), "{set}");
-        both.warnings.clear();
+        assert!(both.first().warnings[0].contains("--set wins"), "{set}");
+        for own in both.plans_mut() {
+            own.warnings.clear();
+        }
         assert_eq!(both, plan(MIX, &[(Setting::Path, set)]), "{set}");
     }
 }
@@ -124,8 +122,8 @@ fn set_fixes_one_phase_of_a_compared_setting() {
     let edited = resolved(MIX, &options).unwrap();
     let clients = |variant| {
         edited
-            .plan
-            .of_variant(variant)
+            .experiment
+            .plan(variant)
             .loads()
             .map(|load| load.clients)
             .collect::<Vec<_>>()
@@ -147,12 +145,8 @@ fn a_compared_directive_keeps_its_expectations_for_the_value_of_the_command_line
         ),
     ] {
         let plan = plan(&text, &[option]);
-        assert_eq!(labels(&plan), ["allkeys-lfu"]);
-        let checked: Vec<_> = plan
-            .expect
-            .iter()
-            .filter(|expectation| !expectation.variants.is_empty())
-            .collect();
+        assert_eq!(plan.labels(), ["allkeys-lfu"]);
+        let checked: Vec<_> = plan.first().own_expectations().collect();
         assert!(
             matches!(checked[..], [only] if only.text == "mix.hits > 2"),
             "{checked:?}"
@@ -166,11 +160,8 @@ fn a_compared_target_gets_the_directives_of_the_command_line() {
         "{MIX}\ncompare: {{ target: {{ a: {{ embedded: {{ hz: 5 }} }}, b: {{ embedded: {{ hz: 9 }} }} }} }}"
     );
     let plan = plan(&text, &[(Setting::MemoryLike, "valkey-9.1")]);
-    for (index, variant) in plan.variants.iter().enumerate() {
-        assert_eq!(
-            crate::directive(plan.of_variant(index), variant, "memory-like"),
-            Some("valkey-9.1")
-        );
+    for own in plan.plans() {
+        assert_eq!(crate::directive(own, "memory-like"), Some("valkey-9.1"));
     }
 }
 
@@ -220,7 +211,10 @@ fn a_cluster_keeps_the_nominal_rate_in_a_simulation_and_refuses_it_in_a_run() {
         ..Changes::default()
     };
     assert_eq!(
-        crate::load("w.yaml", &text, &changes).unwrap().nominal_rate,
+        crate::load("w.yaml", &text, &changes)
+            .unwrap()
+            .first()
+            .nominal_rate,
         Some(9.0)
     );
 }
@@ -232,7 +226,7 @@ fn a_capacity_implies_lru_and_a_bare_maxmemory_does_not() {
         ("target: { embedded: { maxmemory: 5mb } }", "noeviction"),
     ] {
         let plan = parse(&format!("{setting}\n{MIX}")).unwrap();
-        assert_eq!(crate::eviction::policy(&plan, &plan.variants[0]), policy);
+        assert_eq!(crate::eviction::policy(plan.first()), policy);
     }
 }
 
@@ -256,11 +250,12 @@ fn a_default_counts_as_used_only_if_the_plan_has_it() {
         .unwrap();
         let expected = parse(&format!("values: {bytes}\n{TRAFFIC}")).unwrap();
         assert_eq!(
-            found.plan.keys.spaces[0].values, expected.keys.spaces[0].values,
+            found.experiment.first().keys.spaces[0].values,
+            expected.first().keys.spaces[0].values,
             "{set}"
         );
         assert_eq!(found.has_default(Setting::Values), is_used, "{set}");
-        assert!(found.plan.warnings.is_empty(), "{set}");
+        assert!(found.experiment.first().warnings.is_empty(), "{set}");
     }
 }
 
@@ -268,7 +263,10 @@ fn a_default_counts_as_used_only_if_the_plan_has_it() {
 fn a_size_of_values_reaches_key_spaces_that_all_have_their_own() {
     let own = TRAFFIC.replace("5/s", "5/s, values: 9kb");
     let expected = parse(&own.replace("9kb", "2kb")).unwrap();
-    assert_eq!(plan(&own, &[(Setting::Values, "2kb")]).keys, expected.keys);
+    assert_eq!(
+        plan(&own, &[(Setting::Values, "2kb")]).first().keys,
+        expected.first().keys
+    );
     let error = resolved(&own, &[(Setting::Path, "values=2kb")]).unwrap_err();
     assert!(
         error.starts_with("--set values: each key space has its own"),
@@ -283,9 +281,8 @@ fn the_masters_of_a_cluster_divide_its_capacity() {
         &[(Setting::Masters, "3;6"), (Setting::Capacity, "6mb")],
     );
     let limits: Vec<_> = plan
-        .variants
-        .iter()
-        .map(|one| crate::directive(&plan, one, "maxmemory"))
+        .plans()
+        .map(|own| crate::directive(own, "maxmemory"))
         .collect();
     assert_eq!(limits, [Some("2097152"), Some("1048576")]);
 }
@@ -339,8 +336,11 @@ fn a_duration_and_a_rate_replace_those_of_the_measured_phases() {
         &options,
     );
     assert_eq!(
-        plan.phases,
-        parse(&workload("for: 3s, rate: 5/s")).unwrap().phases
+        plan.first().phases,
+        parse(&workload("for: 3s, rate: 5/s"))
+            .unwrap()
+            .first()
+            .phases
     );
-    assert_eq!(labels(&plan), ["rate 5/s"]);
+    assert_eq!(plan.labels(), ["rate 5/s"]);
 }

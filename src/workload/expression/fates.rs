@@ -107,8 +107,8 @@ mod tests {
     fn read(text: &str) -> String {
         let plan =
             crate::parse("keys: { pages: { count: 9 } }\nphases: [ read: { name: day } ]").unwrap();
-        match single_metric(text, &plan) {
-            Ok(AnyMetric::Run(measure)) => measure.name(&plan.survival.group_names()),
+        match single_metric(text, plan.first()) {
+            Ok(AnyMetric::Run(measure)) => measure.name(&plan.first().survival.group_names()),
             Ok(AnyMetric::Phase(_, _, measure)) => measure.name(),
             Err(problem) => problem.message,
         }

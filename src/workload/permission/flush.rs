@@ -111,7 +111,7 @@ mod tests {
              target: {{ endpoint: {{ url: redis://h, {endpoint} }} }}\n\
              phases: [ mix: {{ count: 1, operations: '{send}' }} ]"
         );
-        warning(&parse(&text).unwrap(), |_| Some(3))
+        warning(parse(&text).unwrap().first(), |_| Some(3))
     }
 
     #[test]

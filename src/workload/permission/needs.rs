@@ -88,14 +88,10 @@ fn of_operation(plan: &Plan, operation: &Operation, protects_keys: bool) -> Vec<
 }
 
 fn needs_config(plan: &Plan) -> Option<String> {
-    let what = if plan.compared_directives().next().is_some() {
-        "`compare` sets directives"
-    } else if plan.capacity != Capacity::AsConfigured {
-        "`capacity` sets maxmemory"
-    } else if !plan.directives.is_empty() {
-        "`policy` or `directives` are set"
+    let what = if plan.capacity == Capacity::AsConfigured {
+        format!("the workload sets `{}`", plan.directives.first()?.name)
     } else {
-        return None;
+        "`capacity` sets maxmemory".to_owned()
     };
     Some(format!("{what}, which needs CONFIG SET"))
 }
@@ -124,16 +120,20 @@ mod tests {
              phases: [ mix: {{ count: 1, operations: '{send}' }} ]"
         );
         let mut plan = parse(&text).unwrap();
-        [
-            plan.allows_overwrite,
-            plan.allows_scripts,
-            plan.allows_modules,
-            plan.allows_evict,
-        ] = ["overwrite", "scripts", "modules", "evict"].map(|name| allow.contains(name));
-        if let Target::Endpoint(endpoint) = &mut plan.target {
-            endpoint.allow_flush = allow.contains("flush");
+        for own in plan.plans_mut() {
+            [
+                own.allows_overwrite,
+                own.allows_scripts,
+                own.allows_modules,
+                own.allows_evict,
+            ] = ["overwrite", "scripts", "modules", "evict"].map(|name| allow.contains(name));
         }
-        refusal(&plan).map_or_else(String::new, |refusal| refusal.missing.join(","))
+        for own in plan.plans_mut() {
+            if let Target::Endpoint(endpoint) = &mut own.target {
+                endpoint.allow_flush = allow.contains("flush");
+            }
+        }
+        refusal(plan.first()).map_or_else(String::new, |refusal| refusal.missing.join(","))
     }
 
     #[test]

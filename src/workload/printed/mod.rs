@@ -13,7 +13,7 @@ use crate::from_yaml::FromText as _;
 use crate::paths::{child, field, put};
 use crate::target_url::PASSWORD_ENV;
 use crate::yaml::{Content, Node};
-use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Endpoint, may_have_passwords};
 use cachebench_support::mask::{self, MASK};
 use cachebench_support::url::libpq;
@@ -68,7 +68,7 @@ fn is_compared_target(key: &Node) -> bool {
 fn is_directive(name: &str, tree: &Node) -> bool {
     let first_step = name.split('.').next().unwrap_or(name);
     let key_space = field(tree, "keys").and_then(|keys| field(keys, first_step));
-    key_space.is_none() && first_step != "keys" && !Dimension::OF_THE_PLAN.contains(&name)
+    key_space.is_none() && first_step != "keys" && !Dimension::OF_THE_LOAD.contains(&name)
 }
 
 fn entries_mut(node: &mut Node) -> &mut [(Node, Node)] {

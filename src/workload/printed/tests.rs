@@ -53,10 +53,7 @@ fn each_compared_server_has_its_own_variable_and_inherits_none() {
          map: {{ endpoint: {{ url: 'redis://c?password=Hush2' }} }}\n    own: redis://d?password_env=CACHE_PASSWORD_2"
     ));
     let plan = parse(&text).unwrap();
-    let endpoints = plan
-        .own_plans()
-        .iter()
-        .map(|own| own.target.endpoint().unwrap());
+    let endpoints = plan.plans().map(|own| own.target.endpoint().unwrap());
     assert_eq!(
         Vec::from_iter(endpoints.map(|endpoint| endpoint.password_env.as_str())),
         [
@@ -133,8 +130,8 @@ fn words_that_only_sound_like_secrets_stay() {
                     phases:\n  - mix: { operations: { auth: { send: 'HSET {key} password x token y' } }, count: 5 }";
     let (text, notes) = printed(workload);
     assert_eq!(
-        parse(&text).unwrap().phases,
-        parse(workload).unwrap().phases
+        parse(&text).unwrap().first().phases,
+        parse(workload).unwrap().first().phases
     );
     assert!(!text.contains("***") && notes.is_empty(), "{text}");
 }

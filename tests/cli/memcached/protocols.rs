@@ -11,7 +11,12 @@ use crate::common::{Kind, Server};
 
 fn connect(url: &str) -> Control {
     let yaml = format!("target: '{url}'\nkeys: {{ count: 1 }}\nphases: [ read: {{ keys: all }} ]");
-    match load("w.yaml", &yaml, &Changes::default()).unwrap().target {
+    match load("w.yaml", &yaml, &Changes::default())
+        .unwrap()
+        .first()
+        .target
+        .clone()
+    {
         Target::Endpoint(endpoint) => external::connect(&endpoint).unwrap().1,
         other => panic!("{other:?}"),
     }

@@ -85,5 +85,5 @@ fn an_option_for_another_kind_of_input_is_named_in_a_warning() {
         0,
         "simulate trace.txt --trace-format ids --seed 7 --capacity 1 --out out",
     );
-    assert_eq!(place.recording().plan.seed, 7);
+    assert_eq!(place.recording().first_plan().seed, 7);
 }

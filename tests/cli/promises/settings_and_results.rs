@@ -1,11 +1,11 @@
 //! Stored files keep the settings and results of a run, and none of its passwords.
 
+use cachebench_model::plan::Experiment;
 use std::fs;
 use std::path::Path;
 
 use cachebench_files::write::write_recording;
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::Plan;
 use cachebench_model::recording::merge::add_recording;
 use cachebench_model::recording::records::Recording;
 use cachebench_runner as runner;
@@ -23,7 +23,7 @@ fn json(file: &Path) -> Value {
     serde_json::from_slice(&fs::read(file).expect("a file")).expect("JSON")
 }
 
-fn run(plan: &Plan) -> Recording {
+fn run(plan: &Experiment) -> Recording {
     runner::run(
         plan,
         &Default::default(),
@@ -101,7 +101,7 @@ fn names_of_files_and_columns_are_taken_as_they_are() {
         &Changes::default(),
     )
     .unwrap();
-    let stored: Plan = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
+    let stored: Experiment = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
     assert_eq!(stored, plan);
     assert!(
         run(&stored).variants[0].repetitions[0]

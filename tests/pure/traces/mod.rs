@@ -8,7 +8,6 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use cachebench_model::plan::TraceFormat as Format;
-use cachebench_model::plan::Variant;
 use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate};
 use cachebench_traces::trace::{Action, Key, Trace};
 use cachebench_traffic::belady::{Cache, ExistingKeys, Use, optimal_hits};
@@ -102,7 +101,7 @@ fn simulated(trace: &Path, caches: &[CacheSetting], share: f64) -> Vec<u64> {
         trace.display()
     );
     let mut plan = workload::parse(&yaml).unwrap();
-    plan.variants = vec![Variant::default(); caches.len()];
+    plan.variants = vec![plan.variants[0].clone(); caches.len()];
     let recording = simulate(&plan, &Default::default(), caches, share, Vec::new()).unwrap();
     let variants = recording.variants.iter();
     variants

@@ -319,13 +319,13 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     arguments.check_lists(
         translation.compared.clone().if_any().is_some() || arguments.own.options.has_lists(),
     )?;
-    let Some(mut plan) = arguments.own.prepare(&translation, is_quiet)? else {
+    let Some(mut experiment) = arguments.own.prepare(&translation, is_quiet)? else {
         return Ok(Exit::Done);
     };
-    arguments.goals.add_to(&mut plan)?;
+    arguments.goals.add_to(&mut experiment)?;
     let is_as_original = arguments.own.output.is_text()
-        && plan.variants.len() == 1
-        && plan.expect.is_empty()
+        && experiment.variants.len() == 1
+        && experiment.first().expect.is_empty()
         && !arguments.is_mix()
         && !arguments.own.is_search();
     if is_as_original && !is_quiet && arguments.cluster {
@@ -343,7 +343,9 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
                 false => is_as_original.then(|| output::summaries(recording, &titles, arguments)),
             })
         };
-        let (exit, recording) = arguments.own.measure(&plan, &interrupt, is_quiet, &table)?;
+        let (exit, recording) = arguments
+            .own
+            .measure(&experiment, &interrupt, is_quiet, &table)?;
         // Scripts rely on the exit code with which the other tools end after an error.
         let failure = recording.as_ref().and_then(totals::first_failure);
         if let Some(failure) = failure.filter(|_| exit == Exit::Done) {
@@ -353,6 +355,8 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
             return Ok(exit);
         }
         is_first = false;
-        plan.change_all(|own| own.seed = own.seed.wrapping_add(1));
+        for own in experiment.plans_mut() {
+            own.seed = own.seed.wrapping_add(1);
+        }
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn configuration(arguments: &Arguments, recording: &Recording) -> Val
     let parts = [
         json!({
             "server": arguments.server, "port": arguments.port, "unix socket": arguments.unix_socket,
-            "uri": arguments.server().target.map_or(String::new(), |_| recording.plan.target.name()),
+            "uri": arguments.server().target.map_or(String::new(), |_| recording.first_plan().target.name()),
             "address family": "Unspecified", "protocol": arguments.protocol, "select-db": arguments.select_db.unwrap_or(0),
             "authenticate": arguments.authenticate.as_ref().map_or("", |_| mask::MASK),
             "connection_timeout": arguments.connection_timeout.unwrap_or(0),

@@ -362,7 +362,7 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
         return Ok(Exit::Done);
     };
     if has_rate_per_master {
-        multiply_rates_by_masters(&mut plan)?;
+        plan.change_loads(multiply_rates_by_masters)?;
     }
     // A wrong path shall not cost a run, and a failed run shall not leave the results of an earlier one for scripts to read. The
     // files stay open, because the reader of a named pipe would stop when it is closed.
@@ -403,7 +403,7 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
 fn multiply_rates_by_masters(plan: &mut Plan) -> anyhow::Result<()> {
     let masters = match &plan.target {
         Target::Endpoint(endpoint) => detect_cluster::masters(endpoint, &plan.timeouts)?,
-        _ => plan.masters_of(None),
+        _ => plan.masters(),
     };
     let masters = row_bytes::used_masters(plan, masters);
     for load in plan.phases.iter_mut().filter_map(Phase::load_mut) {

@@ -118,7 +118,7 @@ impl<'a> Tables<'a> {
             self.has_own_commands() && self.arguments.results.command_stats_breakdown == "line";
         for operation in self
             .recording
-            .plan
+            .first_plan()
             .loads()
             .take(1)
             .flat_map(|load| &load.operations)
@@ -165,7 +165,7 @@ impl<'a> Tables<'a> {
             rate(|phase| phase.cluster.as_ref().map_or(0, |one| one.asked)),
         );
         let operations = Vec::from_iter(groups.iter().map(|(_, operations)| operations.as_slice()));
-        let mut bytes = row_bytes::of(&self.recording.plan, &table.phases, &operations)
+        let mut bytes = row_bytes::of(self.recording.first_plan(), &table.phases, &operations)
             .into_iter()
             .flatten();
         let has_reads =

@@ -1,5 +1,6 @@
 //! Translates a test of Redis's benchmark suite into a workload.
 
+use cachebench_model::plan::Experiment;
 use clap::error::ErrorKind;
 use clap::{ArgAction, Args as _, FromArgMatches as _};
 
@@ -8,7 +9,7 @@ use super::steps::Round;
 use super::{Arguments, phases};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use cachebench_model::limits;
-use cachebench_model::plan::{Plan, Target};
+use cachebench_model::plan::Target;
 use cachebench_support::input::BadInput;
 use cachebench_support::words::abridged;
 use cachebench_support::yaml_text::{Map, Yaml};
@@ -50,20 +51,23 @@ pub(in crate::command_line) struct Translated {
 
 impl Translated {
     /// Adds the warnings to the `plan` of its text, whose target the command line may have replaced.
-    pub(in crate::command_line) fn complete(&self, plan: &mut Plan) -> anyhow::Result<()> {
+    pub(in crate::command_line) fn complete(
+        &self,
+        experiment: &mut Experiment,
+    ) -> anyhow::Result<()> {
         let mut warnings = self.warnings.clone();
         match &self.several_servers {
-            Some(name) if plan.target.is_embedded() => {
+            Some(name) if experiment.first().target.is_embedded() => {
                 return skipped(format!(
                     "it needs the topology {name}, which only a `spawn:` target gets"
                 ));
             }
-            Some(name) if plan.target.is_external() => warnings.push(format!(
+            Some(name) if experiment.first().target.is_external() => warnings.push(format!(
                 "the running server is used as it is; make sure that it has the topology {name}"
             )),
             _ => {}
         }
-        plan.change_all(|own| {
+        for own in experiment.plans_mut() {
             own.warnings.extend_from_slice(&warnings);
             // The suite's servers all have a password, which matters only if connections are opened during the measurement.
             own.spawns_with_password = self.reconnects;
@@ -74,7 +78,7 @@ impl Translated {
             if self.reconnects && !has_password && !matches!(own.target, Target::Spawn { .. }) {
                 own.warnings.push(NO_PASSWORD.to_owned());
             }
-        });
+        }
         Ok(())
     }
 }
@@ -429,13 +433,16 @@ pub(in crate::command_line) fn translate(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::Plan;
     use cachebench_model::plan::{PhaseEnd, Rate};
 
     fn translated(text: &str) -> anyhow::Result<Plan> {
         let test = RedisTest::read(text).unwrap().unwrap();
-        Ok(cachebench_workload::parse(
-            &translate("memtier_benchmark-a", &test, None)?.text,
-        )?)
+        Ok(
+            cachebench_workload::parse(&translate("memtier_benchmark-a", &test, None)?.text)?
+                .first()
+                .clone(),
+        )
     }
 
     #[test]

@@ -344,8 +344,8 @@ mod tests {
     fn a_call_of_redis_py_gives_up_after_four_seconds() {
         let yaml = "{ target: embedded-cluster, client: redis-py-8.2, keys: { count: 1 }, phases: [save: { keys: all }] }";
         let plan = workload::parse(yaml).expect("a workload without flaws");
-        let Client::Library(settings) = plan.client else {
-            panic!("{:?}", plan.client);
+        let Client::Library(settings) = plan.first().client.clone() else {
+            panic!("{:?}", plan.first().client);
         };
         let chances = (0..1000).map(|step| (f64::from(step) + 0.5) / 1000.0);
         let delays = chances.flat_map(|chance| (0..10).map(move |failures| (failures, chance)));

@@ -22,7 +22,7 @@ mod tests {
 
     fn settings() -> Vec<&'static Setting> {
         let (mut plan, generated) = (
-            fixture::zipf_read().plan,
+            fixture::zipf_read().first_plan().clone(),
             Load::of(vec![Operation::get()], 0..1),
         );
         let mut replayed = generated.clone();

@@ -109,20 +109,14 @@ impl Mode {
     }
 
     fn decisions(self, plan: &Plan) -> impl Iterator<Item = (Decision, uses::Use)> {
-        let plans = std::iter::once(plan).chain(plan.own_plans().iter().skip(1));
-        let used = plans.flat_map(move |own| {
-            // The other phases of a workload with a search run as usual.
-            let concerns = move |phase: usize| {
-                self != Self::Search
-                    || own
-                        .phases
-                        .get(phase)
-                        .is_some_and(|one| one.search.is_some())
-            };
-            let all = uses::of(own).into_iter();
-            all.filter(move |one| one.is_used && one.phase.is_none_or(concerns))
-        });
-        used.map(move |one| (one.setting.decisions[self as usize], one))
+        // The other phases of a workload with a search run as usual.
+        let concerns = move |phase: usize| {
+            let phase = plan.phases.get(phase);
+            self != Self::Search || phase.is_some_and(|phase| phase.search.is_some())
+        };
+        let all = uses::of(plan).into_iter();
+        let used = all.filter(move |row| row.is_used && row.phase.is_none_or(concerns));
+        used.map(move |row| (row.setting.decisions[self as usize], row))
     }
 
     fn verb(self) -> &'static str {

@@ -16,7 +16,6 @@ const BY_FIRST: Decision = As("part 1 does it for all parts");
 const POOLED: Decision = As("all servers are one cache with the sum of their memory");
 const RANDOM_SIZES: Decision =
     No("because only a run orders the sizes; remove it, or use `cachebench run`");
-const TIMED_VARIANTS: Decision = As("speed is measured in all variants, or in those of --variant");
 const MERGED: Decision = As("the requests are merged by time");
 const SLICES: Decision = As(
     "they apply when each server runs the whole workload; speed is then compared in a closed loop",
@@ -463,17 +462,10 @@ pub(super) const KEY_STATISTICS: Setting = row(
 pub(super) const COMPARE: Setting = row(
     "`compare`",
     At::Target,
-    [TIMED_VARIANTS, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes],
-);
-pub(super) const COMPARED_TRAFFIC: Setting = row(
-    "`compare` with `rate`, `values` or `ttl`",
-    At::Target,
     [
-        TIMED_VARIANTS,
+        As("speed is measured in all variants, or in those of --variant"),
         Yes,
-        Warns(
-            "counts only with its first variant; write today's values, and remove them from `compare`",
-        ),
+        As("only the traffic of the first variant is taken, with a warning if it differs in others"),
         Yes,
         Yes,
         Yes,

@@ -3,12 +3,11 @@
 use super::{Setting, table as row};
 use crate::command_table::command_keys::{KnownArgument, known_arguments};
 use crate::plan::clean_up::CleanUp;
-use crate::plan::compared::Dimension;
 use crate::plan::{
     Action, Capacity, CommandOptions, FollowUpCondition, GeneratedValues, KeyChoice, Load,
     LostReplies, MemcachedRequest, NewEachWrite, Operation, Phase, PhaseOptions, Plan, ReadFrom,
     RecordedTrace, Servers, SizeDistribution, Speed, Survival, Threads, TraceFormat,
-    TransactionCommand, Ttl, ValueOptions, Values, Variant,
+    TransactionCommand, Ttl, ValueOptions, Values,
 };
 
 /// A row of the table, and whether a plan has its setting.
@@ -44,10 +43,10 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         allows_scripts, allows_modules, spawn_command,
         chosen_prefix, clean_up, threads, client, application, directives, capacity, capacity_tolerance, scaling, keys, existing_keys,
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
-        following, survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
+        following, survival_csv, key_statistics, repeat, expect, stop_if,
         // These are findings about the workload, and no settings.
         spawns_with_password: _,
-        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, later_labels: _, outside_files: _, has_early_elements: _,
+        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, outside_files: _, has_early_elements: _,
     } = plan;
     let mut uses = Uses::default();
     uses.always(&row::TITLES, (name, question, labels, answer));
@@ -70,16 +69,9 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     uses.add(&row::EARLIER_KEYS, has_dump || *clean_up != CleanUp::Always);
     uses.add(&row::THREADS, matches!(threads, Threads::Fixed(2..)));
     uses.add(&row::APPLICATION, application.is_some());
-    for variant in variants {
-        #[rustfmt::skip]
-        let Variant { label, directives, masters, replicas, application, client: own } = variant;
-        uses.add(&row::CLIENT, !own.as_ref().unwrap_or(client).is_plain());
-        uses.always(&row::DIRECTIVES, directives);
-        uses.always(&row::COMPARE, (label, masters, replicas, application));
-    }
-    let varies = |name| compared.as_ref().is_some_and(|one| one.matrix.varies(name));
-    let of_traffic = [Dimension::RATE, Dimension::VALUES, Dimension::TTL];
-    uses.add(&row::COMPARED_TRAFFIC, of_traffic.into_iter().any(varies));
+    uses.add(&row::CLIENT, !client.is_plain());
+    uses.always(&row::DIRECTIVES, directives);
+    uses.always(&row::COMPARE, ());
     uses.add(&row::CAPACITY_BYTES, matches!(capacity, Capacity::Bytes(_)));
     let counts_keys = matches!(capacity, Capacity::Keys(_));
     uses.with(&row::CAPACITY_KEYS, counts_keys, capacity_tolerance);

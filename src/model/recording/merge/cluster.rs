@@ -150,7 +150,7 @@ mod tests {
         let mut idle = part(7);
         idle.phases[0].due = 0;
         idle.cluster.as_mut().unwrap().hottest.clear();
-        let plan = &fixture::ramp().plan;
+        let plan = &fixture::ramp().first_plan().clone();
         let mut whole = idle.clone();
         let mut hottest_with = |other: &Repetition| {
             add_repetition(plan, &mut whole, other).unwrap();

@@ -301,7 +301,7 @@ pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Dam
     let Recording {
         outcome, variants, parts,
         // The caller has compared these, or adds them with the names of the files.
-        schema: _, cachebench: _, plan: _, server: _, servers: _, machine: _, started_at: _, command: _, merged: _, warnings: _,
+        schema: _, cachebench: _, experiment: _, server: _, servers: _, machine: _, started_at: _, command: _, merged: _, warnings: _,
         expectations: _,
         // The variation of one run is not that of a sum.
         seed_variation: _,
@@ -312,7 +312,9 @@ pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Dam
     }
     let are_parts = have_common_run(whole, other);
     for (mine, theirs) in whole.variants.iter_mut().zip(variants) {
-        let plan = whole.plan.of_label(&mine.label);
+        let plan = whole
+            .experiment
+            .plan(whole.experiment.index_of(&mine.label).unwrap_or(0));
         for (index, theirs) in theirs.repetitions.iter().enumerate() {
             match mine.repetitions.get_mut(index) {
                 None => mine.repetitions.push(theirs.clone()),
@@ -469,7 +471,7 @@ mod tests {
     #[test]
     fn timelines_are_aligned_and_get_the_width_of_the_longest_intervals() {
         let mut whole = repetition(1.0, 0.1, &[1, 2, 3, 4]);
-        let plan = &fixture::lru_flood().plan;
+        let plan = &fixture::lru_flood().first_plan().clone();
         add_repetition(plan, &mut whole, &repetition(1.003, 0.2, &[10, 20, 30])).unwrap();
         let seen: Vec<_> = whole.timeline.iter().map(|one| one.operations).collect();
         assert_eq!(seen, [13, 27, 30]);
@@ -484,8 +486,10 @@ mod tests {
     /// the number of the part, if the recording belongs to a run in parts.
     fn steady(part: Option<(&str, u32)>) -> Recording {
         let mut recording = fixture::ramp();
-        if let Action::Load(load) = &mut recording.plan.phases[0].action {
-            load.pace = Rate::Constant(300.0);
+        for own in recording.experiment.plans_mut() {
+            if let Action::Load(load) = &mut own.phases[0].action {
+                load.pace = Rate::Constant(300.0);
+            }
         }
         let mut repetition = repetition(0.0, 0.1, &[30]);
         repetition.phases[0].offered_rate = Some(300.0);

@@ -220,7 +220,7 @@ impl TestResult {
         Self {
             warnings: recording.told_warnings(),
             failed_requests: Some(phases.flat_map(|phase| phase.errors.values()).sum()),
-            ..Self::new(&recording.plan.name, ending, &reason)
+            ..Self::new(&recording.first_plan().name, ending, &reason)
         }
     }
 

@@ -138,16 +138,16 @@ fn compare(
     rules: &Rules,
     timed_phases: &[usize],
 ) -> Vec<FigureGate> {
-    let mut figures = figures::of(&baseline.plan);
+    let mut figures = figures::of(baseline.first_plan());
     figures.retain(|figure| {
         figure.measure_in(timed_phases).is_some()
-            || !warm_up::skips_figure(&candidate.plan, figure, &rules.allowances)
+            || !warm_up::skips_figure(candidate.first_plan(), figure, &rules.allowances)
     });
     let variants = 0..baseline.variants.len().min(candidate.variants.len());
     let all = variants.flat_map(|variant| figures.iter().map(move |figure| (variant, figure)));
     let compared = all.filter_map(|(variant, figure)| {
         let is_expected = figure.is_failure()
-            && stance(&candidate.plan, variant, figure.metric) == Stance::Expected;
+            && stance(candidate.experiment.plan(variant), figure.metric) == Stance::Expected;
         let allowed = tolerance(figure, rules, is_expected)?;
         let compare = |measured: &Measured<'_>| {
             let tolerance = allowed.beside(measured.values[0]);

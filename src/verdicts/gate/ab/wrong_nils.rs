@@ -25,7 +25,7 @@ pub struct WrongNils {
 pub(super) fn of_whole_runs(both: &[Recording; 2], rules: &Rules) -> Vec<WrongNils> {
     let mut found = Vec::new();
     for (variant, record) in both[1].variants.iter().enumerate() {
-        for phase in 0..both[1].plan.of_variant(variant).phases.len() {
+        for phase in 0..both[1].experiment.plan(variant).phases.len() {
             let Some([before, now]) = keeping_keys(both, (variant, phase), rules) else {
                 continue;
             };
@@ -35,7 +35,7 @@ pub(super) fn of_whole_runs(both: &[Recording; 2], rules: &Rules) -> Vec<WrongNi
             else {
                 continue;
             };
-            let plan = both[1].plan.of_variant(variant);
+            let plan = both[1].experiment.plan(variant);
             let has_all_keys = before.misses == 0 && before.hits > 0;
             if now.misses > before.misses
                 && (has_counters || has_all_keys)
@@ -61,7 +61,7 @@ pub fn of_pairs(
     rules: &Rules,
 ) -> Option<WrongNils> {
     let repetitions = keeping_keys(both, (variant, phase), rules)?;
-    let plan = both[1].plan.of_variant(variant);
+    let plan = both[1].experiment.plan(variant);
     let misses = |sample: &Sample| {
         (sample.reads as f64 * (1.0 - sample.figures.hit_ratio.unwrap_or(1.0))).round() as u64
     };
@@ -74,7 +74,7 @@ pub fn of_pairs(
         && keeps_keys(plan, phase, f64::INFINITY)
         && is_determined(plan, phase, true);
     is_wrong.then_some(WrongNils {
-        variant: plan.variants.get(variant)?.label.clone(),
+        variant: both[1].experiment.variants.get(variant)?.label.clone(),
         phase: plan.phases.get(phase)?.name.clone(),
         wrong,
         reads: pairs.iter().map(|pair| pair.candidate.reads).sum(),
@@ -88,14 +88,14 @@ fn keeping_keys<'a>(
     rules: &Rules,
 ) -> Option<[&'a Repetition; 2]> {
     let metric = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::Misses);
-    let is_allowed = stance(&both[1].plan, variant, metric) == Stance::Limited
+    let is_allowed = stance(both[1].experiment.plan(variant), metric) == Stance::Limited
         || rules
             .allowances
             .iter()
             .any(|allowance| allowance.name.ends_with("misses"));
     let [before, now] = both.each_ref().map(|run| {
         let repetition = run.variants.get(variant)?.repetitions.first()?;
-        let plan = run.plan.of_variant(variant);
+        let plan = run.experiment.plan(variant);
         let is_disturbed = [
             Kind::Incident,
             Kind::ForeignDeletions,
@@ -215,7 +215,7 @@ mod tests {
     fn wrong(phases: &str, misses: [u64; 2], evicted_keys: u64) -> u64 {
         let both = misses.map(|misses| {
             let mut run = zipf_read();
-            run.plan =
+            run.experiment =
                 cachebench_workload::parse(&format!("keys: 100\nphases: [ {phases} ]")).unwrap();
             run.variants.truncate(1);
             run.warnings.clear();

@@ -2,18 +2,18 @@
 
 use serde_json::{Value, json};
 
-pub(super) fn set(object: &mut Value, name: &str, value: impl Into<Value>) {
+pub(crate) fn set(object: &mut Value, name: &str, value: impl Into<Value>) {
     if let Some(fields) = object.as_object_mut() {
         fields.insert(name.to_owned(), value.into());
     }
 }
 
-pub(super) fn take(object: &mut Value, name: &str) -> Option<Value> {
+pub(crate) fn take(object: &mut Value, name: &str) -> Option<Value> {
     object.as_object_mut()?.remove(name)
 }
 
 /// Removes the field `name` if it is a list, and returns its items.
-pub(super) fn take_list(object: &mut Value, name: &str) -> Vec<Value> {
+pub(crate) fn take_list(object: &mut Value, name: &str) -> Vec<Value> {
     let Some(Value::Array(items)) = object.get_mut(name) else {
         return Vec::new();
     };
@@ -23,7 +23,7 @@ pub(super) fn take_list(object: &mut Value, name: &str) -> Vec<Value> {
 }
 
 /// Appends `item` to the list in the field `name`, which may be absent.
-pub(super) fn push(object: &mut Value, name: &str, item: impl Into<Value>) {
+pub(crate) fn push(object: &mut Value, name: &str, item: impl Into<Value>) {
     if let Some(fields) = object.as_object_mut()
         && let Value::Array(items) = fields.entry(name).or_insert_with(|| json!([]))
     {
@@ -32,12 +32,12 @@ pub(super) fn push(object: &mut Value, name: &str, item: impl Into<Value>) {
 }
 
 /// The items of `list`. Any other value has none.
-pub(super) fn items(list: &Value) -> &[Value] {
+pub(crate) fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// The items of the list at the JSON `pointer`.
-pub(super) fn each<'a>(
+pub(crate) fn each<'a>(
     value: &'a mut Value,
     pointer: &str,
 ) -> impl Iterator<Item = &'a mut Value> + use<'a> {
