@@ -335,7 +335,7 @@ pub fn planning(data: &[u8]) {
                 is_dump: false,
                 sizes: None,
                 given: Given::default(),
-                server: ServerMemory::Redis82.into(),
+                server: ServerMemory::Redis88,
                 convert: |_, _, _, _| None,
                 replay: cachebench_simulator::scaled_model::misses,
                 miniature: cachebench_simulator::miniature::misses_per_s,
@@ -345,7 +345,7 @@ pub fn planning(data: &[u8]) {
                 traffic_factor: 1.0 + f64::from(bytes.first().copied().unwrap_or(0)) / 4.0,
                 database_limit_per_s: None,
                 requests_per_s: None,
-                server: ServerMemory::Redis82,
+                server: ServerMemory::USUAL,
                 node_types: Vec::new(),
                 replicas_per_master: 1,
             };

@@ -24,12 +24,7 @@ pub(super) struct Arguments {
     #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
     /// Compare the results even if they differ in this respect
-    #[arg(
-        long = "allow-different",
-        alias = "allow",
-        value_name = "ASPECT",
-        value_delimiter = ','
-    )]
+    #[arg(long = "allow-different", value_name = "ASPECT", value_delimiter = ',')]
     allow: Vec<Allowed>,
     #[command(flatten)]
     out: Out,
@@ -87,7 +82,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         &folder,
         arguments.png.wanted(),
     );
-    let written = Written::new(&folder, files);
+    let written = Written::at(&folder).and(|| files);
     figures.files = written.paths();
     let document = &figures.describe(&commits, &[]);
     publish(

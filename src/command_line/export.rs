@@ -93,10 +93,14 @@ fn asked(text: &str, recording: &Recording, better: Option<Better>) -> anyhow::R
             format!("the results have no value for `{text}`; leave it out")
         }
         own if better.is_none_or(|better| better == own) => return Ok(metric),
-        Better::Higher => format!("a bigger `{text}` is better; use --to customBiggerIsBetter"),
-        Better::Lower => format!("a smaller `{text}` is better; use --to customSmallerIsBetter"),
+        Better::Higher => {
+            format!("a bigger `{text}` is better; use --service customBiggerIsBetter")
+        }
+        Better::Lower => {
+            format!("a smaller `{text}` is better; use --service customSmallerIsBetter")
+        }
         Better::Neither => {
-            format!("neither a bigger nor a smaller `{text}` is better; use --to bencher")
+            format!("neither a bigger nor a smaller `{text}` is better; use --service bencher")
         }
     };
     Err(BadInput(format!("--metric: {message}")).into())

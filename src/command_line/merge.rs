@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use super::exit_code::{self, Exit};
+use super::exit_code::Exit;
 use super::gate::CiFiles;
 use super::options::shared::Out;
 use super::report::key_patterns::NameArgs;
@@ -80,11 +80,9 @@ fn join_shards(arguments: &Arguments) -> anyhow::Result<Exit> {
     ) {
         copy_recordings(shard, file.parent().unwrap_or(Path::new("")), &folder)?;
     }
-    let written = results.write(&folder, arguments.output.png.wanted());
-    let for_ci = arguments.for_ci.write_tests(&results, &folder);
-    exit_code::unless_reader_left(arguments.output.print_tests(&results, &folder))?;
-    written?;
-    for_ci.map(|()| test_runs::exit(&results))
+    arguments
+        .output
+        .publish_tests(&results, &folder, Some(&arguments.for_ci))
 }
 
 /// Copies the recording of each finished test of `shard`, so that the joined results can be a baseline.

@@ -1,34 +1,46 @@
 //! The end of every subcommand that has a report: its result is printed even if its files could not be written.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::exit_code::{Exit, unless_reader_left};
-use super::options::output_format::ScreenFormat;
+use super::exit_code::{self, Exit, unless_reader_left};
+use super::gate::output::CiFiles;
+use super::options::output_format::{ReportFormat, ScreenFormat};
 use super::terminal;
 use cachebench_files::write::path_texts;
 use cachebench_report as report;
 use cachebench_report::document::Document;
+use cachebench_report::gate::many::TestResults;
+use cachebench_report::plot_files::Pngs;
 
 /// The files of a result, and the error that has kept the others from being written.
+#[derive(Default)]
 pub(super) struct Written {
     pub(super) folder: PathBuf,
     pub(super) files: Vec<PathBuf>,
+    /// Whether the files are in a temporary folder, because the requested one could not be written.
+    is_elsewhere: bool,
     error: Option<anyhow::Error>,
 }
 
 impl Written {
-    pub(super) fn new(
-        folder: &Path,
-        files: Result<Vec<PathBuf>, impl Into<anyhow::Error>>,
-    ) -> Self {
-        let nothing = Self {
+    pub(super) fn at(folder: &Path) -> Self {
+        Self {
             folder: folder.to_owned(),
-            files: Vec::new(),
-            error: None,
-        };
-        nothing.and(|| files)
+            ..Self::default()
+        }
+    }
+
+    /// Goes on in a temporary `folder`, because the requested one has given this `error`.
+    pub(super) fn move_to(&mut self, folder: PathBuf, error: impl Display) {
+        terminal::warning(&format!(
+            "{error}; the results were saved in {} instead",
+            folder.display()
+        ));
+        self.folder = folder;
+        self.is_elsewhere = true;
     }
 
     /// Writes further files, unless there has been an error.
@@ -37,12 +49,22 @@ impl Written {
         write: impl FnOnce() -> Result<Vec<PathBuf>, E>,
     ) -> Self {
         if self.error.is_none() {
-            match write() {
-                Ok(files) => self.files.extend(files),
-                Err(error) => self.error = Some(error.into()),
-            }
+            self.note(write());
         }
         self
+    }
+
+    /// Adds files, or else the error, which is reported after the result has been printed.
+    pub(super) fn note(&mut self, files: Result<Vec<PathBuf>, impl Into<anyhow::Error>>) {
+        match files {
+            Ok(files) => {
+                self.files.retain(|file| !files.contains(file));
+                self.files.extend(files);
+            }
+            Err(error) => {
+                self.error.get_or_insert(error.into());
+            }
+        }
     }
 
     /// The paths of the files, as the JSON of a result lists them.
@@ -78,9 +100,15 @@ impl Written {
         report::text::wrap(&text, "  ", terminal::columns())
     }
 
-    /// Returns the error of the files, or else that of printing the result.
-    pub(super) fn finish(self, printed: anyhow::Result<()>) -> anyhow::Result<()> {
-        self.error.map_or_else(|| unless_reader_left(printed), Err)
+    /// Returns the error of the files, or else that of printing the result, or else the exit code.
+    pub(super) fn finish(self, printed: anyhow::Result<()>, exit: Exit) -> anyhow::Result<Exit> {
+        self.error
+            .map_or_else(|| unless_reader_left(printed), Err)?;
+        Ok(if self.is_elsewhere {
+            Exit::CouldNot
+        } else {
+            exit
+        })
     }
 }
 
@@ -104,6 +132,27 @@ impl<'a, J> Output<'a, J> {
     }
 }
 
+/// Writes and prints the common result of several workloads.
+pub(super) fn publish_tests(
+    results: &TestResults,
+    folder: &Path,
+    pngs: Pngs,
+    format: ReportFormat,
+    for_ci: Option<&CiFiles>,
+) -> anyhow::Result<Exit> {
+    let mut written = Written::at(folder).and(|| results.write(folder, pngs));
+    if let Some(for_ci) = for_ci {
+        written.note(for_ci.write_tests(results, folder).map(|()| Vec::new()));
+    }
+    let output = Output {
+        json: results,
+        document: &results.describe(),
+        written,
+        exit: exit_code::of_verdict(results.ending(), results.is_strict),
+    };
+    publish(format.into(), output)
+}
+
 /// Prints `output` in the `format` that the user has asked for, and returns its exit code.
 ///
 /// # Errors
@@ -125,6 +174,5 @@ pub(super) fn publish(
         written.describe(),
         page.map(PathBuf::as_path),
     );
-    output.written.finish(printed)?;
-    Ok(output.exit)
+    output.written.finish(printed, output.exit)
 }

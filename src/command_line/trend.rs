@@ -86,7 +86,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let folder = file
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
-    let written = Written::new(folder.unwrap_or(Path::new(".")), files);
+    let written = Written::at(folder.unwrap_or(Path::new("."))).and(|| files);
     history.figures.files = written.paths();
     let document = &describe(&history, None);
     publish(

@@ -62,7 +62,7 @@ impl Plan {
         if has_own || self.following.source == SurvivalSource::Declined {
             return;
         }
-        let Some(flood) = self.phases.iter().position(Phase::is_flood) else {
+        let Some(flood) = self.phases.iter().position(|phase| phase.is_flood) else {
             return;
         };
         let earlier = self.phases[..flood].iter().filter_map(Phase::load);
@@ -114,7 +114,7 @@ impl Plan {
 
     /// Turns the check of survival on if a flood or a metric of fates calls for it, and it is possible.
     pub fn imply_survival(&mut self) {
-        let has_flood = self.phases.iter().any(Phase::is_flood);
+        let has_flood = self.phases.iter().any(|phase| phase.is_flood);
         let is_called_for = has_flood && self.following.source != SurvivalSource::Declined
             || self.asks_for_fates() && !self.has_trace();
         if is_called_for && !self.survival.probe {

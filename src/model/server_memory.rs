@@ -31,45 +31,15 @@ pub enum ServerMemory {
     /// Redis 7.4, and official builds and images of the versions from 7.0 to 8.0.
     #[serde(rename = "redis-7.4")]
     Redis74,
-    /// Redis 8.2 to 8.8, which need the same memory for strings. Users can also write `redis-8.8`.
+    /// Redis 8.2 and 8.4.
     #[serde(rename = "redis-8.2")]
     Redis82,
+    /// Redis 8.6 and later, whose collections are smaller.
+    #[serde(rename = "redis-8.8")]
+    Redis88,
     /// Valkey 9.1.
     #[serde(rename = "valkey-9.1")]
     Valkey91,
-}
-
-/// A server version whose memory per key counts. Unlike [`ServerMemory`], it tells apart versions that differ only in collections.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ServerVersion(Option<Model>);
-
-impl ServerVersion {
-    /// The server whose memory counts if neither the user nor a sample names one.
-    pub const USUAL: Self = Self(Some(Model::Redis82));
-
-    pub fn named(name: &str) -> Option<Self> {
-        ServerMemory::named(name).map(|_| Self(Model::named(name)))
-    }
-
-    /// See [`ServerMemory::closest`].
-    pub fn closest(name: &str, version: &str) -> Self {
-        Self(Some(Model::closest(name, version)))
-    }
-
-    pub fn name(self) -> &'static str {
-        self.0.map_or(ServerMemory::Embedded.name(), Model::name)
-    }
-
-    pub fn memory(self) -> ServerMemory {
-        self.0
-            .map_or(ServerMemory::Embedded, ServerMemory::of_model)
-    }
-}
-
-impl From<ServerMemory> for ServerVersion {
-    fn from(server: ServerMemory) -> Self {
-        Self(server.model())
-    }
 }
 
 /// Says so if no model was measured with `server`, such as `redis 8.10.1`, and which one stands in.
@@ -103,31 +73,22 @@ pub fn histogram_bytes(commands: u64) -> u64 {
 }
 
 impl ServerMemory {
-    /// All known servers with the names that users write.
-    pub(crate) const ALL: [(&'static str, Self); 5] = [
-        ("embedded", Self::Embedded),
-        ("redis-7.0", Self::Redis70),
-        ("redis-7.4", Self::Redis74),
-        ("redis-8.2", Self::Redis82),
-        ("valkey-9.1", Self::Valkey91),
-    ];
+    /// The server whose memory counts if neither the user nor a sample names one.
+    pub const USUAL: Self = Self::Redis82;
 
     /// Returns the name that users write.
     #[must_use]
     pub fn name(self) -> &'static str {
-        let mut known = Self::ALL.iter();
-        known
-            .find(|(_, server)| *server == self)
-            .map_or("", |(name, _)| name)
+        self.model().map_or("embedded", Model::name)
     }
 
-    /// Returns the server that needs the same memory for strings as `model`.
-    pub(crate) fn of_model(model: Model) -> Self {
+    fn of_model(model: Model) -> Self {
         match model {
             Model::Redis70 => Self::Redis70,
             Model::Redis74 => Self::Redis74,
+            Model::Redis82 => Self::Redis82,
             Model::Valkey91 => Self::Valkey91,
-            _ => Self::Redis82,
+            _ => Self::Redis88,
         }
     }
 
@@ -205,13 +166,14 @@ impl ServerMemory {
         (Model::named(name).map(Self::of_model)).or(is_embedded.then_some(Self::Embedded))
     }
 
-    /// Returns the model of the newest real server that this one stands for, or `None` for the embedded server.
+    /// Returns the model of a real server, or `None` for the embedded server.
     pub fn model(self) -> Option<Model> {
         match self {
             Self::Embedded => None,
             Self::Redis70 => Some(Model::Redis70),
             Self::Redis74 => Some(Model::Redis74),
-            Self::Redis82 => Some(Model::Redis88),
+            Self::Redis82 => Some(Model::Redis82),
+            Self::Redis88 => Some(Model::Redis88),
             Self::Valkey91 => Some(Model::Valkey91),
         }
     }

@@ -6,7 +6,7 @@ use super::files::Files;
 use cachebench_capture::hot_keys::KeyReads;
 use cachebench_capture::names;
 use cachebench_capture::saved::{Master, Saved};
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_sizing::contents::{Contents, Counters, equally_weighted};
 use cachebench_sizing::monitoring::series::Metric;
@@ -91,7 +91,7 @@ pub(crate) fn sampled_sizes(capture: &Capture) -> SampledSizes {
         *keys += weight;
     }
     SampledSizes {
-        server: capture.server().unwrap_or(ServerVersion::USUAL).memory(),
+        server: capture.server().unwrap_or(ServerMemory::USUAL),
         of_patterns: (sums.into_iter())
             .map(|(pattern, (bytes, keys))| (pattern.to_owned(), (bytes / keys).round() as u64))
             .collect(),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::contents::{Contents, equally_weighted};
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
 use cachebench_sizing::predict::outlook::Outlook;
@@ -214,7 +214,7 @@ fn sources(capture: &Capture) -> Sources<'_> {
         is_dump: false,
         sizes: None,
         given: Given::default(),
-        server: ServerVersion::USUAL,
+        server: ServerMemory::USUAL,
         convert: |_, _, _, _| None,
         replay: cachebench_simulator::scaled_model::misses,
         miniature: cachebench_simulator::miniature::misses_per_s,

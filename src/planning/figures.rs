@@ -118,7 +118,7 @@ fn flaw(given: &Given, info: Option<&Saved>, used_bytes: u64) -> Option<Flaw> {
     // INFO can be that of the embedded server, which is the smallest.
     let server = match (info, given.used_bytes) {
         (Some(_), None) => ServerMemory::Embedded,
-        _ => ServerMemory::Redis82,
+        _ => ServerMemory::USUAL,
     };
     let relies_on_info = given.requests_per_s.is_none() || given.used_bytes.is_none();
     if is_impossible(used_bytes, server) {

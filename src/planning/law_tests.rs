@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::loaded::{Loaded, Stated};
 use crate::patterns::PatternRules;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::details::Verdict;
 use cachebench_sizing::fit::evidence::Given;
 use cachebench_sizing::order::hot_spot;
@@ -127,7 +127,7 @@ impl Shop {
                     traffic_factor: FACTOR,
                     database_limit_per_s: Some(limit),
                     requests_per_s: None,
-                    server: ServerVersion::USUAL.memory(),
+                    server: ServerMemory::USUAL,
                     node_types: Vec::new(),
                     replicas_per_master: 0,
                 };

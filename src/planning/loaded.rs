@@ -8,7 +8,7 @@ use cachebench_model::plan::Dimension;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format::percent;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::fit::described::Described;
@@ -41,7 +41,7 @@ const IDLE_CAVEAT: &str = "The capture shows no reads, so any figure is a guess 
 
 /// What the user says about the sources.
 pub struct Stated {
-    pub server: Option<ServerVersion>,
+    pub server: Option<ServerMemory>,
     /// A sample of which only the sizes of keys count.
     pub sizes: Option<Capture>,
     pub rules: PatternRules,
@@ -61,7 +61,7 @@ pub struct Loaded {
     sampled: Sampled,
     sizes: Option<Capture>,
     pub given: Given,
-    pub server: ServerVersion,
+    pub server: ServerMemory,
     rules: PatternRules,
     /// The requests of a workload or a trace.
     pub requests: Option<Experiment>,
@@ -82,8 +82,8 @@ impl Loaded {
         let server = stated
             .server
             .or(sized.and_then(Capture::server))
-            .or(of_workload(MEMORY_LIKE).and_then(ServerVersion::named))
-            .unwrap_or(ServerVersion::USUAL);
+            .or(of_workload(MEMORY_LIKE).and_then(ServerMemory::named))
+            .unwrap_or(ServerMemory::USUAL);
         let limits = requests
             .as_ref()
             .filter(|_| sampled.capture.is_none())
@@ -97,7 +97,7 @@ impl Loaded {
             impossible_bytes: [stated.given.used_bytes, stated.given.maxmemory_bytes]
                 .into_iter()
                 .flatten()
-                .find(|bytes| figures::is_impossible(*bytes, server.memory())),
+                .find(|bytes| figures::is_impossible(*bytes, server)),
             sampled_sizes: sized.map(contents::sampled_sizes),
             sampled,
             sizes: stated.sizes,

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::patterns::Groups;
 use cachebench_capture::names;
 use cachebench_model::plan::{Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::{LogFindings, for_each_command_use, for_each_use};
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::log::Log;
@@ -37,7 +37,7 @@ pub(crate) fn commands(plan: &Plan) -> Option<(&RecordedTrace, u64)> {
 pub(crate) struct Source<'a> {
     plan: &'a Plan,
     traces: &'a Traces,
-    server: ServerVersion,
+    server: ServerMemory,
     /// Present for a log of commands.
     reactions: Option<Reactions>,
     /// Different names of keys from the beginning.
@@ -48,7 +48,7 @@ impl<'a> Source<'a> {
     pub(crate) fn open(
         plan: &'a Plan,
         traces: &'a Traces,
-        server: ServerVersion,
+        server: ServerMemory,
         has_sample: bool,
     ) -> Result<Self, BadInput> {
         let bytes_max = if has_sample {
@@ -85,7 +85,7 @@ impl<'a> Source<'a> {
 fn first_names(
     plan: &Plan,
     traces: &Traces,
-    server: ServerVersion,
+    server: ServerMemory,
 ) -> Result<BTreeSet<Vec<u8>>, BadInput> {
     let names = RefCell::new(BTreeSet::new());
     let add = |name: &[u8]| {
@@ -100,7 +100,7 @@ fn first_names(
     for load in beginnings.loads_mut() {
         load.until = PhaseEnd::Count(load.until.count().map_or(each, |count| count.min(each)));
     }
-    for_each_use(&beginnings, traces, server.memory(), &add, &mut |_| ())
+    for_each_use(&beginnings, traces, server, &add, &mut |_| ())
         .map_err(|error| BadInput(error.to_string()))?;
     Ok(names.take())
 }
@@ -160,7 +160,7 @@ pub(crate) fn read(
             }
             for_each_command_use(trace, limit, touches, server, &group_of, &mut accept)
         }
-        None => for_each_use(plan, traces, server.memory(), &group_of, &mut accept)
+        None => for_each_use(plan, traces, server, &group_of, &mut accept)
             .map(|slots| LogFindings {
                 slots,
                 ..LogFindings::default()

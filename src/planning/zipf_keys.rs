@@ -5,12 +5,13 @@ use crate::zipf_share;
 use cachebench_model::limits;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Capacity, KeyDistribution, MEMORY_LIKE, Members, Plan};
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_simulator::miniature::{EXACT, ROUGH};
 use cachebench_simulator::variants;
 use cachebench_support::input::BadInput;
 use cachebench_traffic::KeyNames;
+use cachebench_workload::directive;
 use cachebench_workload::{Changes, Edit, Resolved, Setting};
 
 /// The options give the key space its settings.
@@ -62,15 +63,6 @@ pub fn describe<E: From<BadInput>>(
         .edits
         .extend(defaults.map(|(option, setting, value)| Edit::default(option, setting, value)));
     let mut resolved = resolve(changes)?;
-    // Only the directive tells Redis 8.2 from 8.8, whose collections are smaller.
-    let server = ServerVersion::USUAL.name();
-    let plan = resolved.experiment.first();
-    if plan.target.is_embedded() && plan.directives.iter().all(|own| own.name != MEMORY_LIKE) {
-        changes
-            .edits
-            .push(Edit::default("--memory-like", Setting::MemoryLike, server));
-        resolved = resolve(changes)?;
-    }
     let mut assumptions = Vec::new();
     match today.hit_ratio {
         Some(hit_ratio) if resolved.has_default(Setting::Zipf) => {
@@ -98,12 +90,13 @@ pub fn describe<E: From<BadInput>>(
     let mut used: Vec<String> = used
         .map(|(option, _, value)| format!("{option} {value}"))
         .collect();
-    if resolved.has_default(Setting::MemoryLike) {
-        used.push(format!("--memory-like {server}"));
+    let plan = resolved.experiment.first();
+    if plan.target.is_embedded() && directive(plan, MEMORY_LIKE).is_none() {
+        used.push(format!("--memory-like {}", ServerMemory::USUAL.name()));
     }
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
     if !has_key_size {
-        assumptions.push(about_key_names(resolved.experiment.first()));
+        assumptions.push(about_key_names(plan));
     }
     Ok((resolved, assumptions))
 }
@@ -140,7 +133,7 @@ fn defaults<'a>(
 /// Finds by bisection the exponent with which the first variant gets `hit_ratio` in so many `bytes`.
 fn fit(experiment: &Experiment, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
     let mut experiment = experiment.only_variant(0);
-    let server = Some(ServerVersion::USUAL.memory());
+    let server = Some(ServerMemory::USUAL);
     let mut settings = variants::of_workload(&experiment, server)?;
     let capacity = if bytes > 0 {
         Capacity::Bytes(bytes)

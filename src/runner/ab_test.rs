@@ -15,34 +15,29 @@ mod suite;
 mod timed;
 mod whole;
 
-use std::cell::RefCell;
 use std::time::Duration;
 
 pub use self::suite::{Suite, Test, measure_suite};
 pub use self::timed::Tell;
 pub use self::whole::{Runner, Whole};
-use super::{NoObserver, RunError, StopFlag};
 use cachebench_model::plan::{Experiment, Plan};
 use cachebench_traces::Traces;
-use cachebench_verdicts::gate::AbResult;
-use cachebench_verdicts::gate::ab::whole::WholeRuns;
-use cachebench_verdicts::gate::ab::{Judgement, Rules};
 
 /// The definition of an A/B test: what is compared, and for how long.
 #[derive(Debug, Clone, Copy)]
-pub struct AbTest<'a> {
+struct AbTest<'a> {
     /// The workload with the baseline's target.
-    pub baseline: &'a Experiment,
+    baseline: &'a Experiment,
     /// The same workload with the candidate's target.
-    pub candidate: &'a Experiment,
+    candidate: &'a Experiment,
     /// What is known of the traces that both replay.
-    pub traces: &'a Traces,
+    traces: &'a Traces,
     /// Index of the variant whose directives both servers get.
-    pub variant: usize,
+    variant: usize,
     /// Index of the measured phase. The phases before it run once on each server.
-    pub phase: usize,
+    phase: usize,
     /// Durations of the time slices, of the pairs of measurements and of the warm-up.
-    pub timing: Timing,
+    timing: Timing,
 }
 
 impl<'a> AbTest<'a> {
@@ -106,55 +101,4 @@ pub enum AbProgress {
     },
     /// The test has evaluated all pairs of measurements so far. It may need more of them.
     Looked,
-}
-
-/// Is told the progress of an A/B test and, with [`AbProgress::Looked`], the verdicts so far on all metrics.
-pub type Observer<'a> = dyn FnMut(AbProgress, Option<&Judgement>) + 'a;
-
-/// Runs an A/B test until there is a decision, or the maximum number of pairs or the `time_limit` is reached.
-///
-/// # Errors
-///
-/// As for [`contest`], and if the time limit ends the test before the first pair is measured.
-pub fn measure(
-    contest: &AbTest<'_>,
-    rules: &Rules,
-    time_limit: Option<Duration>,
-    observer: &mut Observer<'_>,
-    interrupt: &StopFlag,
-) -> Result<AbResult, RunError> {
-    let runner = &mut |experiment: &Experiment, stop: &StopFlag| {
-        super::run(
-            experiment,
-            contest.traces,
-            Vec::new(),
-            &mut NoObserver,
-            stop,
-        )
-    };
-    let suite = Suite {
-        baseline: contest.baseline,
-        candidate: contest.candidate,
-        traces: contest.traces,
-        tests: &[Test {
-            variant: contest.variant,
-            phase: contest.phase,
-            timing: contest.timing,
-            pair_factor: 1,
-            is_chosen_phase: true,
-            is_chosen_variant: true,
-        }],
-        are_phases_chosen: true,
-    };
-    let whole = Whole {
-        runner,
-        runs: &mut WholeRuns::default(),
-        have_failed: &|_| false,
-    };
-    let observer = RefCell::new(observer);
-    let tell = |_: &str, progress: AbProgress, judgement: Option<&Judgement>| {
-        observer.borrow_mut()(progress, judgement)
-    };
-    let mut suite = measure_suite(&suite, (rules, time_limit), &tell, whole, interrupt)?;
-    Ok(suite.tests.pop().ok_or(RunError::Interrupted)?.result)
 }

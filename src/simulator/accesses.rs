@@ -178,7 +178,7 @@ mod tests {
         for_each_use(
             plan.first(),
             &Traces::default(),
-            ServerMemory::Redis82,
+            ServerMemory::Redis88,
             &|_| 0,
             &mut |used| {
                 has_size.push(used.bytes > 0);
@@ -199,7 +199,7 @@ mod tests {
             path.display()
         );
         let (plan, mut keys) = (cachebench_workload::parse(&yaml).unwrap(), Vec::new());
-        let server = ServerMemory::Redis82;
+        let server = ServerMemory::Redis88;
         let mut accept = |used: KeyUse| keys.push(used.key as usize);
         let slots = for_each_use(
             plan.first(),

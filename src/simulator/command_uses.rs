@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::contents::Follower;
 use cachebench_model::command_table::Miss;
 use cachebench_model::key_contents::Contents;
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_sizing::log::touches::{Action, Context, KeyUse};
 use cachebench_sizing::sample::capture::HotKey;
@@ -39,13 +39,13 @@ pub fn for_each_command_use(
     mut trace: Trace,
     records: u64,
     touches: Touches<'_>,
-    server: ServerVersion,
+    server: ServerMemory,
     patterns: &dyn Fn(&[u8]) -> u8,
     accept: &mut dyn FnMut(KeyUse),
 ) -> Result<LogFindings, String> {
-    let mut execution = Execution::like(server);
+    let mut execution = Execution::new(server);
     let mut reader = Reader {
-        server: server.memory(),
+        server: server,
         patterns,
         numbers: Default::default(),
         touches,

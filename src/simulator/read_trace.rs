@@ -279,7 +279,7 @@ mod tests {
             let key = mix(index) % (1 + index % 500);
             format!("{},k{key},4,{},1,get,0\n", index / 100, key + 1)
         };
-        let (_file, mut plan) = replay(&(0..70_000).map(row).collect::<String>());
+        let (_file, plan) = replay(&(0..70_000).map(row).collect::<String>());
         let traces = Traces::default();
         let policies: Vec<_> = TunedPolicy::ALL
             .iter()

@@ -242,7 +242,8 @@ pub fn of_recording(
     Ok(settings)
 }
 
-fn of_plan(plan: &Plan, server: Option<ServerMemory>) -> Result<CacheSetting, SimulateError> {
+/// Returns the cache that `plan` describes.
+pub fn of_plan(plan: &Plan, server: Option<ServerMemory>) -> Result<CacheSetting, SimulateError> {
     let capacity = workload::eviction::total_limit(plan).map_err(SimulateError::Directive)?;
     let policy =
         Policy::named(workload::eviction::policy(plan)).map_err(SimulateError::Directive)?;

@@ -43,7 +43,9 @@ impl WarmUp {
             .iter()
             .flat_map(|traffic| traffic.classes())
             .any(|class| class.births() > 0.0);
-        let follows_flood = plan.phases[..measured.end].iter().any(Phase::is_flood);
+        let follows_flood = plan.phases[..measured.end]
+            .iter()
+            .any(|phase| phase.is_flood);
         if !ignores_length
             || times_the_start
             || has_births

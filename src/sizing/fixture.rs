@@ -155,7 +155,7 @@ fn question() -> Question {
     Question {
         traffic_factor: 6.0,
         goal: Goal::DatabaseLimitPerS(3000.0),
-        server: ServerMemory::Redis82,
+        server: ServerMemory::Redis88,
         policy: "allkeys-lfu".to_owned(),
         replicas_per_master: 1,
         has_price_list: true,

@@ -65,6 +65,14 @@ fn complete(plan: &mut Value, cell: &mut Value, index: usize) {
     directives.retain(|common| compared.iter().all(|own| own["name"] != common["name"]));
     directives.extend_from_slice(compared);
     set(plan, "directives", directives);
+    for phase in each(plan, "/phases") {
+        // A flood without a name of its own was called `flood`, `flood-2` and so on.
+        let name = phase["name"].as_str().unwrap_or_default();
+        let is_flood = name.trim_end_matches(|letter| matches!(letter, '-' | '0'..='9')) == "flood";
+        if take(phase, "is_named_flood").is_some() || is_flood {
+            set(phase, "is_flood", true);
+        }
+    }
     for expectation in each(plan, "/expect") {
         let applies = take_list(expectation, "cells").contains(&json!(index));
         set(expectation, "is_for_other_variants", !applies);

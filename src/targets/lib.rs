@@ -670,7 +670,7 @@ impl RunningTarget {
         let timeout = plan.timeouts.connect;
         let mut defaults: Vec<Directive> = room_for_clients(plan).collect();
         let server = cachebench_workload::eviction::default_server(plan);
-        if target.is_embedded() && server.memory() != ServerMemory::Embedded {
+        if target.is_embedded() && server != ServerMemory::Embedded {
             defaults.push(Directive::new(MEMORY_LIKE, server.name()));
         }
         let directives = match target {

@@ -12,11 +12,7 @@ use cachebench_model::plan::{Directive, MEMORY_LIKE, Target};
 use cachebench_model::server_memory::stand_in;
 use cachebench_support::words;
 
-/// A function that tries a directive on an embedded server. The error is a message for the user: the directive does not
-/// exist, its value is invalid, or it has no effect there.
-pub type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 'a;
-
-/// Like [`TryDirective`], but a directive without effect is no error: the result then contains a warning.
+/// Asks the embedded server whether it accepts a directive. One without effect is no error: the result then contains a warning.
 pub(crate) type DirectiveSupport<'a> =
     dyn Fn(&Target, &Directive) -> Result<Option<String>, String> + 'a;
 

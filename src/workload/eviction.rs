@@ -5,7 +5,7 @@ use super::quantity;
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Plan};
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 
 pub fn directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
     let mut all = plan.directives.iter();
@@ -24,11 +24,11 @@ pub fn policy(plan: &Plan) -> &str {
 
 /// The server whose memory the embedded one counts if the workload names none. Nobody runs the embedded server in production, so that is
 /// a real one. Only its own accounting has no steps and no buffers, which would keep a `capacity` in keys from being met.
-pub fn default_server(plan: &Plan) -> ServerVersion {
+pub fn default_server(plan: &Plan) -> ServerMemory {
     if matches!(plan.capacity, Capacity::Keys(_)) && !asks_for_memory(plan) {
-        return ServerMemory::Embedded.into();
+        return ServerMemory::Embedded;
     }
-    ServerVersion::USUAL
+    ServerMemory::USUAL
 }
 
 pub fn asks_for_memory(plan: &Plan) -> bool {

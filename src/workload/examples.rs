@@ -178,13 +178,14 @@ mod tests {
     fn the_listed_question_is_that_of_the_report() {
         for example in all().filter(|example| example.name() != "reference") {
             let beside = |name: &str| Ok(example.beside(Path::new(name)).unwrap().text.to_owned());
-            let plan = crate::load_with_files(
+            let plan = crate::resolve(
                 example.path,
                 example.text,
                 &Default::default(),
                 &beside,
-                &|_, _| Ok(()),
+                &|_, _| Ok(None),
             )
+            .map(|resolved| resolved.experiment)
             .unwrap();
             assert_eq!(example.question(), plan.first().question);
         }

@@ -65,7 +65,6 @@ pub use changes::{Changes, Edit, Setting};
 pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, known_length, outline};
-pub use directives::TryDirective;
 pub use edits::{overridden, precedence::set_for};
 pub use eviction::directive;
 pub use problem::{Problem, Problems, Source, Span};
@@ -124,27 +123,15 @@ pub fn load(file: &str, text: &str, changes: &Changes) -> Result<Experiment, Pro
             "the file {name} cannot be read here; write its lines as a list instead"
         ))
     };
-    load_with_files(file, text, changes, &read, &|_, _| Ok(()))
+    Ok(resolve(file, text, changes, &read, &|_, _| Ok(None))?.experiment)
 }
 
-/// Parses a workload that can name other files, which the function `read` reads. `try_directive` asks the embedded
-/// server whether it accepts a directive.
+/// Parses a workload that can name other files, which the function `read` reads. `support` asks the embedded server whether it accepts a
+/// directive.
 ///
 /// # Errors
 ///
 /// All problems of the files and of the command line, with their positions.
-pub fn load_with_files(
-    file: &str,
-    text: &str,
-    changes: &Changes,
-    read: &ReadFile<'_>,
-    try_directive: &TryDirective<'_>,
-) -> Result<Experiment, Problems> {
-    let support = |target: &_, directive: &_| try_directive(target, directive).map(|()| None);
-    Ok(resolve(file, text, changes, read, &support)?.experiment)
-}
-
-/// Like [`load_with_files`], but directives without effect on the embedded server get a warning where the results stay true.
 pub fn resolve(
     file: &str,
     text: &str,

@@ -54,13 +54,14 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
         ..Changes::default()
     };
     let beside = |name: &str| Ok(fs::read_to_string(path.with_file_name(name)).unwrap());
-    let plan = workload::load_with_files(
+    let plan = workload::resolve(
         path.to_str().unwrap(),
         &text,
         &overrides,
         &beside,
-        &|_, _| Ok(()),
-    );
+        &|_, _| Ok(None),
+    )
+    .map(|resolved| resolved.experiment);
     let mut plan = plan.unwrap_or_else(|problems| panic!("{problems}"));
     for own in plan.plans_mut() {
         (own.repeat, own.capacity_tolerance) = (1, 1.0);

@@ -143,10 +143,13 @@ fn guessed_lines_work_or_lead_to_one_that_does() {
         .must_end(2, "gate --baseline embedded --candidate embedded")
         .must_be(2, &["`cachebench examples`"]);
 
+    place
+        .must_end(2, "simulate workload.yaml --sizes 500,2000")
+        .must_be(2, &["`simulate --capacity`"]);
     let small = place
         .must_end(
             0,
-            "simulate workload.yaml --sizes 500,2000 --set answer=server.used_memory",
+            "simulate workload.yaml --capacity 500,2000 --set answer=server.used_memory",
         )
         .stdout;
     assert!(

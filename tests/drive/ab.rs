@@ -9,7 +9,7 @@ use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Address, Endpoint, Target};
 use cachebench_model::recording::records::Outcome;
 use cachebench_runner::RunError;
-use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use cachebench_runner::ab_test::{AbProgress, Suite, Test, Timing, Whole, measure_suite};
 use cachebench_verdicts::gate::AbResult;
 use cachebench_verdicts::gate::ab::{AbMetric, Amount, Judgement, Rules, Verdict};
 use cachebench_workload as workload;
@@ -70,23 +70,44 @@ fn only(metrics: &[AbMetric]) -> Rules {
 fn tested(
     [baseline, candidate]: &[Experiment; 2],
     (rules, time_limit): (&Rules, Option<Duration>),
-    mut after_pair: impl FnMut(usize),
+    after_pair: impl FnMut(usize),
 ) -> Result<AbResult, RunError> {
     common::wait::limit_blocking();
-    let test = AbTest {
-        traces: &Default::default(),
+    let suite = Suite {
         baseline,
         candidate,
-        variant: 0,
-        phase: baseline.first().phases.len() - 1,
-        timing: TIMING,
+        traces: &Default::default(),
+        tests: &[Test {
+            variant: 0,
+            phase: baseline.first().phases.len() - 1,
+            timing: TIMING,
+            pair_factor: 1,
+            is_chosen_phase: true,
+            is_chosen_variant: true,
+        }],
+        are_phases_chosen: true,
     };
-    let mut observer = |progress: AbProgress, _: Option<&Judgement>| {
+    let whole = Whole {
+        runner: &mut |experiment, stop| {
+            cachebench_runner::run(
+                experiment,
+                suite.traces,
+                Vec::new(),
+                &mut cachebench_runner::NoObserver,
+                stop,
+            )
+        },
+        runs: &mut Default::default(),
+        have_failed: &|_| false,
+    };
+    let after_pair = std::cell::RefCell::new(after_pair);
+    let tell = |_: &str, progress: AbProgress, _: Option<&Judgement>| {
         if let AbProgress::Measured { pairs, .. } = progress {
-            after_pair(pairs);
+            after_pair.borrow_mut()(pairs);
         }
     };
-    measure(&test, rules, time_limit, &mut observer, &StopFlag::new())
+    let mut measured = measure_suite(&suite, (rules, time_limit), &tell, whole, &StopFlag::new())?;
+    Ok(measured.tests.pop().ok_or(RunError::Interrupted)?.result)
 }
 
 fn result(plans: &[Experiment; 2], rules: &Rules) -> AbResult {

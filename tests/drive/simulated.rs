@@ -1,7 +1,7 @@
 //! Compares simulated caches with the embedded server and redis-server: the same requests must have nearly the same misses.
 
 use cachebench_model::recording::records::Recording;
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate, variants};
 use cachebench_workload as workload;
 use eviction::PolicyParameters;
@@ -23,7 +23,7 @@ fn result(recording: &Recording) -> (f64, f64) {
 /// The rate is low so that a busy machine keeps it: Redis's LRU clock ticks once a second, and more ticks mean fewer misses.
 #[test]
 fn a_simulated_cache_has_the_misses_of_a_real_server() {
-    let mut servers = vec![("embedded", ServerVersion::USUAL.memory())];
+    let mut servers = vec![("embedded", ServerMemory::USUAL)];
     match Kind::Redis.program() {
         Some(_) => servers.push(("spawn:redis-server", ServerMemory::Redis70)),
         None => println!("SKIPPED: redis-server is not installed"),

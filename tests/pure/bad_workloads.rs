@@ -1,7 +1,7 @@
 //! Tests the complete error messages for invalid workloads.
 
 use cachebench_workload::Edit;
-use cachebench_workload::{Changes, load, load_with_files};
+use cachebench_workload::{Changes, load, resolve};
 
 /// Checks that the workload `text` is rejected with exactly the error message `told`.
 fn refused(text: &str, told: &str) {
@@ -1880,9 +1880,11 @@ fn a_file_that_is_no_popularity() {
         "keys: { count: 100 }\nphases: [ read: { keys: { popularity: { file: shares.csv } } } ]";
     let told = |text: &str| {
         let read = |_: &str| Ok(text.to_owned());
-        match load_with_files("w.yaml", workload, &Changes::default(), &read, &|_, _| {
-            Ok(())
-        }) {
+        match resolve("w.yaml", workload, &Changes::default(), &read, &|_, _| {
+            Ok(None)
+        })
+        .map(|resolved| resolved.experiment)
+        {
             Ok(_) => "nothing".to_owned(),
             Err(problems) => problems.to_string(),
         }

@@ -5,7 +5,7 @@ use cachebench_model::plan::Experiment;
 use std::path::{Path, PathBuf};
 
 use cachebench_model::plan::{Action, ClockKind, PhaseEnd, Plan, Target};
-use cachebench_workload::{Changes, describe, load, load_with_files, parse, warnings};
+use cachebench_workload::{Changes, describe, load, parse, resolve, warnings};
 use cachebench_workload::{Edit, Setting};
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -39,13 +39,14 @@ fn plan(path: &Path, text: &str, target: Option<&str>) -> Experiment {
         ..Changes::default()
     };
     let beside = |name: &str| Ok(std::fs::read_to_string(path.with_file_name(name)).unwrap());
-    load_with_files(
+    resolve(
         &path.display().to_string(),
         text,
         &overrides,
         &beside,
-        &|_, _| Ok(()),
+        &|_, _| Ok(None),
     )
+    .map(|resolved| resolved.experiment)
     .unwrap_or_else(|problems| panic!("{problems}"))
 }
 

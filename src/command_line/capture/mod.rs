@@ -55,7 +55,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     out: Out,
     /// Keys to sample per second; each key costs 5 commands [default: 100]
-    #[arg(long = "keys-per-second", alias = "rate", value_name = "KEYS", value_parser = keys_per_second)]
+    #[arg(long = "keys-per-second", value_name = "KEYS", value_parser = keys_per_second)]
     rate: Option<u32>,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
     /// `plan`. The log ends early if it slows the clients down or takes too much memory

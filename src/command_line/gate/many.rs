@@ -163,8 +163,7 @@ pub(super) fn run(
             .flat_map(|baselines| baselines.removed.clone()),
     );
     results.tests = tests;
-    output.publish_tests(&results, &out)?;
-    Ok(test_runs::exit(&results))
+    output.publish_tests(&results, &out)
 }
 
 /// `out` and `baselines` have a folder for each workload.

@@ -12,7 +12,7 @@ mod inputs;
 mod link;
 mod many;
 mod old_baseline;
-mod output;
+pub(super) mod output;
 mod traces;
 mod unmeasured;
 
@@ -21,7 +21,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 pub(super) use self::output::CiFiles;
-use super::exit_code::{self, Exit};
+use super::exit_code::Exit;
 use super::options::objective_args::{self, ObjectiveArgs};
 use super::options::password;
 use super::options::shared::{Out, PrintWorkload, Quiet};
@@ -665,7 +665,7 @@ fn publish(
 ) -> anyhow::Result<Exit> {
     let step = LongStep::begin("writing the results", *arguments.quiet);
     let subject = arguments.subject.as_path();
-    let kept = arguments.output.keep(
+    let written = arguments.output.keep(
         &mut verdict,
         recording,
         folder,
@@ -674,14 +674,7 @@ fn publish(
             .or(subject.parent()),
     );
     drop(step);
-    let printed = arguments.output.print(&verdict, kept.folder.as_deref());
-    let ending = kept_verdict.insert(verdict).decided.ending;
-    printed?;
-    if let Some(failure) = kept.failure {
-        return Err(failure);
-    }
-    Ok(match kept.is_elsewhere {
-        true => Exit::CouldNot,
-        false => exit_code::of_verdict(ending, arguments.strict),
-    })
+    arguments
+        .output
+        .publish(kept_verdict.insert(verdict), written, arguments.strict)
 }

@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 
 use super::inputs::Inputs;
 use super::link;
+use crate::command_line::exit_code::Exit;
 use crate::command_line::options::output_format::ReportFormat;
 use crate::command_line::options::png_args::PngArgs;
+use crate::command_line::publish::{self, Written};
 use crate::command_line::run::runs;
 use crate::command_line::{exit_code, terminal};
-use cachebench_files::write::{GATE_FILE, RECORDING_FILE, path_texts, write_file};
+use cachebench_files::write::{GATE_FILE, RECORDING_FILE, write_file};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
 use cachebench_report as report;
@@ -50,31 +52,6 @@ pub(in crate::command_line) struct CiFiles {
     report_url: Option<String>,
 }
 
-/// Where the results of a gate were written, and what went wrong.
-#[derive(Debug, Default)]
-pub(super) struct Kept {
-    /// The folder that contains the files; absent if the gate writes none.
-    pub(super) folder: Option<PathBuf>,
-    /// Whether the files are in a temporary folder, because the requested one could not be written.
-    pub(super) is_elsewhere: bool,
-    /// The error of the first file that could not be written anywhere.
-    pub(super) failure: Option<anyhow::Error>,
-}
-
-impl Kept {
-    /// Returns the names of the written files. The first error is stored and reported at the end, so that the verdict
-    /// is still printed.
-    fn note<E: Into<anyhow::Error>>(&mut self, written: Result<Vec<PathBuf>, E>) -> Vec<String> {
-        match written {
-            Ok(files) => path_texts(&files),
-            Err(error) => {
-                self.failure.get_or_insert(error.into());
-                Vec::new()
-            }
-        }
-    }
-}
-
 impl CiFiles {
     pub(in crate::command_line) fn is_any(&self) -> bool {
         self.junit.is_some() || self.markdown.is_some() || self.report_url.is_some()
@@ -112,13 +89,18 @@ impl Output {
         }
     }
 
-    /// Writes and prints the common result of several gates.
-    pub(super) fn publish_tests(&self, results: &TestResults, folder: &Path) -> anyhow::Result<()> {
-        let written = results.write(folder, self.png.wanted());
-        let for_ci = self.for_ci.write_tests(results, folder);
-        exit_code::unless_reader_left(self.format.print_tests(results, folder))?;
-        written?;
-        for_ci
+    pub(super) fn publish_tests(
+        &self,
+        results: &TestResults,
+        folder: &Path,
+    ) -> anyhow::Result<Exit> {
+        publish::publish_tests(
+            results,
+            folder,
+            self.png.wanted(),
+            self.format,
+            Some(&self.for_ci),
+        )
     }
 
     /// Checks that no file replaces an input, and marks the files as those of an unfinished gate. They stay so if the process is
@@ -154,14 +136,14 @@ impl Output {
         recording: Option<(&Recording, &Provenance)>,
         folder: Option<&Path>,
         stored: Option<&Path>,
-    ) -> Kept {
-        let mut kept = Kept::default();
+    ) -> Written {
+        let mut written = Written::default();
         if let Some(folder) = folder {
             let pngs = self.png.wanted();
             let folder = runs::folder_for(&verdict.outcome, folder);
-            let folder = keep_recording(&mut kept, verdict, recording, folder, pngs);
+            written = keep_recording(recording, &folder, pngs);
             verdict.report = recording.map(|_| report::PAGE_FILE.to_owned());
-            kept.folder = Some(keep_gate(&mut kept, verdict, folder, pngs));
+            keep_gate(&mut written, verdict, pngs);
         }
         if verdict.traces.is_some() {
             self.png.ignore("a comparison of traces has no plots");
@@ -173,9 +155,8 @@ impl Output {
         } else {
             report::PAGE_FILE
         };
-        let page = kept
-            .folder
-            .as_deref()
+        let page = folder
+            .map(|_| written.folder.as_path())
             .or(stored.filter(|_| verdict.traces.is_none()))
             .map(|folder| folder.join(name));
         let page = page.filter(|page| page.is_file());
@@ -183,12 +164,12 @@ impl Output {
         verdict.report = self.for_ci.report_url.clone().or_else(found);
         let text = document::markdown::render(&verdict.describe(None));
         if let Some(file) = &self.for_ci.markdown {
-            kept.note(write_named("--markdown", file, &text));
+            written.note(write_named("--markdown", file, &text).map(|_| Vec::new()));
         }
         if !self.is_one_of_several {
             add_to_job_summary(&text);
         }
-        kept
+        written
     }
 
     /// Writes the JUnit file, which comes last because it must show every `error`. Without a verdict, the Markdown gets the error too.
@@ -213,19 +194,24 @@ impl Output {
         file.map_or(Ok(()), |file| write_junit(file, figures, is_strict, error))
     }
 
-    /// Prints the verdict and the names of the files.
-    ///
-    /// # Errors
-    ///
-    /// When stdout cannot be written. A closed pipe is not an error.
-    pub(super) fn print(&self, verdict: &Explained, folder: Option<&Path>) -> anyhow::Result<()> {
+    /// Prints the verdict, and returns the exit code.
+    pub(super) fn publish(
+        &self,
+        verdict: &Explained,
+        written: Written,
+        is_strict: bool,
+    ) -> anyhow::Result<Exit> {
+        let exit = exit_code::of_verdict(verdict.decided.ending, is_strict);
         if self.is_one_of_several {
-            return Ok(());
+            return written.finish(Ok(()), exit);
         }
-        let written =
-            folder.map(|folder| format!("Written to {}: gate.html, gate.json", folder.display()));
-        let report = verdict.describe(None);
-        exit_code::unless_reader_left(self.format.print(verdict, &report, written))
+        let output = publish::Output {
+            json: verdict,
+            document: &verdict.describe(None),
+            written,
+            exit,
+        };
+        publish::publish(self.format.into(), output)
     }
 }
 
@@ -243,78 +229,51 @@ pub(super) fn write_junit(
     write_named("--junit", file, &xml).map(drop)
 }
 
-/// Writes the recording and its report. Returns their folder, which is a temporary one if `folder` cannot be written.
 fn keep_recording(
-    kept: &mut Kept,
-    verdict: &mut Explained,
     recording: Option<(&Recording, &Provenance)>,
-    folder: PathBuf,
+    folder: &Path,
     pngs: Pngs,
-) -> PathBuf {
-    let Some((recording, provenance)) = recording else {
-        return folder;
-    };
-    let file = folder.join(RECORDING_FILE);
-    // Stored results that are checked in their own folder stay as they are.
-    let saved = if opened::contains(&file) {
-        Ok(vec![file])
-    } else {
-        runs::save(recording, provenance, &folder).map(|saved| {
-            kept.is_elsewhere = saved.instead.is_some();
-            vec![saved.path]
+) -> Written {
+    let mut written = Written::at(folder);
+    if let Some((recording, provenance)) = recording {
+        let file = folder.join(RECORDING_FILE);
+        // Stored results that are checked in their own folder stay as they are.
+        if opened::contains(&file) {
+            written.files.push(file);
+        } else {
+            written = runs::save(recording, provenance, folder);
+        }
+        written.note(report::write_with_progress(
+            recording,
+            &[],
+            &written.folder,
+            pngs,
+            &mut |_| {},
+        ));
+    }
+    written
+}
+
+/// Writes `gate.json` and `gate.html`, if need be into a temporary folder.
+fn keep_gate(written: &mut Written, verdict: &mut Explained, pngs: Pngs) {
+    verdict.files = written.paths();
+    let write = |folder: &Path| {
+        write_file(&folder.join(GATE_FILE), |out| {
+            Ok(serde_json::to_writer_pretty(out, verdict)?)
         })
     };
-    let files = kept.note(saved);
-    let folder = files
-        .first()
-        .and_then(|file| Path::new(file).parent())
-        .map_or(folder, Path::to_owned);
-    verdict.files.extend(files);
-    let written = report::write_with_progress(recording, &[], &folder, pngs, &mut |_| {});
-    verdict.files.extend(kept.note(written));
-    folder
-}
-
-/// Writes `gate.html` and `gate.json`. Returns their folder, which is a temporary one if `folder` cannot be written.
-fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pngs) -> PathBuf {
-    let json = match serde_json::to_string_pretty(verdict) {
-        Ok(json) => json,
-        Err(error) => {
-            kept.failure.get_or_insert_with(|| {
-                anyhow::anyhow!(
-                    "cannot format the gate's result as JSON: {error}; {GATE_FILE} and gate.html were not written"
-                )
-            });
-            return folder;
-        }
-    };
-    let fallback = runs::fallback_folder(&verdict.workload);
-    let (folder, written) = match write_text(&folder.join(GATE_FILE), &json) {
-        Err(error) => match write_text(&fallback.join(GATE_FILE), &json) {
-            Ok(written) => {
-                terminal::warning(&format!(
-                    "{error}; the gate's result was saved in {} instead",
-                    fallback.display()
-                ));
-                kept.is_elsewhere = true;
-                (fallback, Ok(written))
-            }
-            Err(_) => (folder, Err(error)),
-        },
-        written => (folder, written),
-    };
-    verdict.files.extend(kept.note(written));
-    let drawn = kept.note(gate::write_page(verdict, &folder, pngs));
-    // The picture of the gate replaces that of the run.
-    verdict.files.retain(|file| !drawn.contains(file));
-    verdict.files.extend(drawn);
-    folder
-}
-
-fn write_text(file: &Path, text: &str) -> anyhow::Result<Vec<PathBuf>> {
-    Ok(vec![write_file(file, |out| {
-        out.write_all(text.as_bytes())
-    })?])
+    let json = write(&written.folder).or_else(|error| {
+        let fallback = runs::fallback_folder(&verdict.workload);
+        let Ok(file) = write(&fallback) else {
+            return Err(error);
+        };
+        written.move_to(fallback, error);
+        Ok(file)
+    });
+    written.note(json.map(|file| vec![file]));
+    verdict.files = written.paths();
+    written.note(gate::write_page(verdict, &written.folder, pngs));
+    verdict.files = written.paths();
 }
 
 /// Writes the file that the user has named with `option`. The error names this option and not `--out`.

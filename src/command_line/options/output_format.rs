@@ -9,7 +9,6 @@ use crate::command_line::terminal;
 use cachebench_report::document::one_screen::{self, Screen};
 use cachebench_report::document::terminal::SCREEN_LINES;
 use cachebench_report::document::{self, Document};
-use cachebench_report::gate::many::{PAGE_FILE, RESULTS_FILE, TestResults};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -60,15 +59,6 @@ pub(crate) enum ReportChoice {
 impl ReportFormat {
     pub(crate) fn is_text(self) -> bool {
         matches!(self.output_format, ReportChoice::Text)
-    }
-
-    /// Prints the common result of several workloads, whose files are in `folder`.
-    pub(crate) fn print_tests(self, results: &TestResults, folder: &Path) -> anyhow::Result<()> {
-        let written = format!(
-            "Written to {}: {PAGE_FILE}, {RESULTS_FILE}",
-            folder.display()
-        );
-        self.print(results, &results.describe(), Some(written))
     }
 
     /// Prints `figures` as JSON, or else `report`. In the terminal, `written` follows it and says where the files are.

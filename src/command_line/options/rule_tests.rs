@@ -14,7 +14,7 @@ use crate::command_line::plan::sources::SourceArgs;
 use crate::command_line::source::workload_args::WorkloadArgs;
 use crate::command_line::{Arguments, one_line::bench, simulate};
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::{CacheSetting, CacheSize, variants};
 use cachebench_workload::printed::Logins;
 use cachebench_workload::{POLICY, Resolved, Setting};
@@ -74,7 +74,7 @@ struct Outcome {
 /// A variant in a form that does not depend on where its settings were written.
 fn complete(plan: &Plan, cache: CacheSetting) -> Complete {
     let mut plan = plan.clone();
-    let server = variants::server_of(&plan, Some(ServerVersion::USUAL.memory()));
+    let server = variants::server_of(&plan, Some(ServerMemory::USUAL));
     let cache_server = match cache.size {
         CacheSize::Bytes { server, .. } => server,
         _ => None,
@@ -98,7 +98,7 @@ fn complete(plan: &Plan, cache: CacheSetting) -> Complete {
 }
 
 fn as_written(experiment: &Experiment) -> anyhow::Result<Vec<Complete>> {
-    let caches = variants::of_workload(experiment, Some(ServerVersion::USUAL.memory()))?;
+    let caches = variants::of_workload(experiment, Some(ServerMemory::USUAL))?;
     let all = experiment.plans().zip(caches);
     Ok(all.map(|(plan, cache)| complete(plan, cache)).collect())
 }

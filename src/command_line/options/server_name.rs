@@ -3,18 +3,14 @@
 use std::sync::Once;
 
 use crate::command_line::terminal;
-use cachebench_model::server_memory::{ServerMemory, ServerVersion, stand_in};
+use cachebench_model::server_memory::{ServerMemory, stand_in};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
 
 pub(crate) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
-    version_named(name).map(ServerVersion::memory)
-}
-
-pub(crate) fn version_named(name: &str) -> Result<ServerVersion, BadInput> {
     refuse_memcached("--memory-like", name)?;
     let known = ServerMemory::names();
-    ServerVersion::named(modelled(name)).ok_or_else(|| {
+    ServerMemory::named(modelled(name)).ok_or_else(|| {
         BadInput(format!(
             "--memory-like: {}",
             words::unknown("server", name, &known)

@@ -188,7 +188,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         }
     }
     let files = report::write_detailed(&planned.answer, &planned.details, &folder, pngs);
-    let written = Written::new(&folder, files).and(|| sale::write(&planned, &folder));
+    let written = Written::at(&folder)
+        .and(|| files)
+        .and(|| sale::write(&planned, &folder));
     planned.answer.files = written.paths();
     let (answer, details) = (planned.answer, planned.details);
     let report = report::sections::describe(&answer, &details, &[]);
@@ -252,7 +254,7 @@ fn refuse_for_figures(arguments: &Arguments) -> Result<(), BadInput> {
 }
 
 fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> anyhow::Result<Exit> {
-    if arguments.sources.pattern_names {
+    if !arguments.sources.pattern_names {
         terminal::ignored("--pattern-names", "a plan from figures writes no workload");
     }
     let document = &report::from_figures::describe(plan);
@@ -263,7 +265,9 @@ fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> any
         report::PAGE_FILE,
         arguments.png.wanted(),
     );
-    let written = Written::new(folder, files).and(|| sale::put_aside(folder).map(|()| Vec::new()));
+    let written = Written::at(folder)
+        .and(|| files)
+        .and(|| sale::put_aside(folder).map(|()| Vec::new()));
     publish(arguments.format, Output::done(plan, document, written))
 }
 
@@ -297,7 +301,7 @@ fn question(arguments: &Arguments) -> anyhow::Result<(PlanRequest, Wishes)> {
         traffic_factor: factor(arguments.traffic.as_deref())?,
         database_limit_per_s: rate("--database-limit", arguments.database_limit.as_deref())?,
         requests_per_s: None,
-        server: ServerMemory::Redis82,
+        server: ServerMemory::USUAL,
         node_types: prices.nodes,
         replicas_per_master: *arguments.replicas,
     };
@@ -353,8 +357,7 @@ fn complete(
                    log shows the misses and the memory";
         return Err(BadInput(why.to_owned()));
     }
-    (request.server, request.requests_per_s) =
-        (loaded.server.memory(), loaded.given.requests_per_s);
+    (request.server, request.requests_per_s) = (loaded.server, loaded.given.requests_per_s);
     if loaded.server_kind() == ServerKind::Memcached {
         request.replicas_per_master = 0;
         terminal::warning(

@@ -5,9 +5,9 @@ use cachebench_model::plan::Experiment;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::command_line::options::{self, Options, option_values, server_name::version_named};
+use crate::command_line::options::{self, Options, option_values, server_name::server_named};
 use crate::command_line::source::file_kind::{self, describes_server};
-use crate::command_line::source::workload_source::{is_server, is_workload};
+use crate::command_line::source::workload_source::is_server;
 use crate::command_line::source::{self, Source, outside_files, trace_args::TraceArgs};
 use crate::command_line::{exit_code::Exit, terminal};
 use cachebench_model::plan::modes::Mode;
@@ -40,9 +40,10 @@ pub(crate) struct SourceArgs {
     /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated [default: what the sources show]
     #[arg(long, value_name = "PATTERN=GROWTH")]
     growth: Vec<String>,
-    /// Name the key spaces of the written workloads after the patterns of the source, such as `session`, instead of keys1, keys2 and
-    /// so on
-    #[arg(long)]
+    /// Whether the key spaces of the written workloads are named after the patterns of the source, such as `session`. With
+    /// --pattern-names=no they are keys1, keys2 and so on, and the files have no word of your keys
+    #[arg(long, value_name = "yes|no", num_args = 0..=1, require_equals = true, default_value = "yes", default_missing_value = "yes",
+        value_parser = clap::builder::BoolishValueParser::new(), hide_possible_values = true, action = clap::ArgAction::Set)]
     pub(crate) pattern_names: bool,
     #[command(flatten)]
     pub(crate) trace: TraceArgs,
@@ -77,19 +78,6 @@ impl TodayArgs {
             policy: self.maxmemory_policy.as_deref(),
         }
     }
-
-    /// The values of `--sizes`, if it names no file but was meant as `--capacity`.
-    pub(crate) fn sizes_of_caches(&self) -> Option<Vec<String>> {
-        let words = self
-            .sizes
-            .as_ref()
-            .filter(|path| !path.exists())?
-            .to_str()?
-            .split(',');
-        words
-            .map(|size| workload::capacity(size).is_ok().then(|| size.to_owned()))
-            .collect()
-    }
 }
 
 /// What is known of today.
@@ -111,7 +99,7 @@ impl SourceArgs {
             today: today.clone(),
             options,
             growth: Vec::new(),
-            pattern_names: false,
+            pattern_names: true,
             trace: trace.with_more(trace.more()),
             is_of_simulation: true,
         }
@@ -261,7 +249,7 @@ impl SourceArgs {
         let named = self
             .options
             .only(Setting::MemoryLike)?
-            .map(version_named)
+            .map(server_named)
             .transpose()?;
         // The rate of --keys is that of their reads, which the workload has.
         let todays_rate = self
@@ -333,8 +321,8 @@ impl SourceArgs {
             let why = "--sizes: the sample among the sources has the sizes already; remove one of the two";
             return Err(BadInput(why.to_owned()).into());
         }
-        if self.today.sizes_of_caches().is_some() {
-            return Err(BadInput("--sizes takes a file with the sizes of keys; for the sizes of the cache, use `simulate --capacity`".to_owned()).into());
+        if !path.exists() && !input::is_stdin(path) {
+            return Err(BadInput(format!("--sizes takes a file with the sizes of keys, but there is no file {}; for the sizes of the cache, use `simulate --capacity`", path.display())).into());
         }
         if !describes_server(path) {
             file_kind::check(path)?;
@@ -453,6 +441,10 @@ pub(crate) fn refuse_server(path: &Path) -> Result<(), BadInput> {
         path.display(),
         shell::path(path)
     )))
+}
+
+fn is_workload(path: &Path) -> bool {
+    file_kind::Input::recognize(path, &[], &Default::default()) == file_kind::Input::Workload
 }
 
 fn add(files: &mut Files, path: &Path) -> anyhow::Result<()> {

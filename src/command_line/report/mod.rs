@@ -55,8 +55,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     {
         let results = test_runs::read(&file).map_err(BadInput)?;
         let folder = arguments.out.clone().unwrap_or_else(|| folder_of(source));
-        results.write(&folder, arguments.output.png.wanted())?;
-        arguments.output.print_tests(&results, &folder)?;
+        arguments.output.publish_tests(&results, &folder, None)?;
         return Ok(Exit::Done);
     }
     let input = Input::recognize(source, &arguments.more, &arguments.reading);
@@ -81,10 +80,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .unwrap_or_else(|| folder_of(&arguments.recording));
     let tables = key_patterns::stored(&recording, &folder_of(source), arguments.names);
     let pngs = arguments.output.png.wanted();
-    let written = Written::new(
-        &folder,
-        write_report(&recording, &tables, &folder, pngs, false),
-    );
+    let written =
+        Written::at(&folder).and(|| write_report(&recording, &tables, &folder, pngs, false));
     publish_recording(
         arguments.output.format,
         &recording,
@@ -190,7 +187,7 @@ fn publish_page(
     let files = report::key_patterns::write(report, plots, &folder, arguments.output.png.wanted());
     publish(
         arguments.output.format,
-        Output::done(figures, report, Written::new(&folder, files)),
+        Output::done(figures, report, Written::at(&folder).and(|| files)),
     )
 }
 

@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use crate::command_line::exit_code::Exit;
+use crate::command_line::gate::output::CiFiles;
 use crate::command_line::options::output_format::ScreenFormat;
 use crate::command_line::options::png_args::PngArgs;
+use crate::command_line::publish;
 use crate::command_line::publish::{Output, Written, publish};
 use crate::command_line::terminal::long_step::LongStep;
 use cachebench_model::recording::records::Recording;
@@ -47,9 +49,19 @@ impl OutputArgs {
         self.format.is_text()
     }
 
-    /// Prints the common result of several workloads, whose files are in `folder`.
-    pub(crate) fn print_tests(&self, results: &TestResults, folder: &Path) -> anyhow::Result<()> {
-        self.format.whole().print_tests(results, folder)
+    pub(in crate::command_line) fn publish_tests(
+        &self,
+        results: &TestResults,
+        folder: &Path,
+        for_ci: Option<&CiFiles>,
+    ) -> anyhow::Result<Exit> {
+        publish::publish_tests(
+            results,
+            folder,
+            self.png.wanted(),
+            self.format.whole(),
+            for_ci,
+        )
     }
 }
 

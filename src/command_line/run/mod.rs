@@ -11,7 +11,7 @@ pub(super) mod test_runs;
 use cachebench_model::plan::Experiment;
 use std::path::{Path, PathBuf};
 
-use super::exit_code::{self, Exit};
+use super::exit_code::Exit;
 use super::options::shared::{MetricsAddress, Out, PrintWorkload, Quiet};
 use super::options::{objective_args::ObjectiveArgs, option_values::note_shards, password};
 use super::report::key_patterns::NameArgs;
@@ -178,9 +178,7 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
         };
         Ok(TestResult::of_run(&recording, ending))
     });
-    results.write(&out, arguments.output.png.wanted())?;
-    exit_code::unless_reader_left(arguments.output.print_tests(&results, &out))?;
-    Ok(test_runs::exit(&results))
+    arguments.output.publish_tests(&results, &out, None)
 }
 
 fn announce(arguments: &Arguments, experiment: &Experiment) {

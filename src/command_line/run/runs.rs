@@ -16,7 +16,7 @@ use crate::command_line::terminal;
 use crate::command_line::terminal::long_step::LongStep;
 use crate::command_line::terminal::progress::Progress;
 use cachebench_files::write;
-use cachebench_files::write::{Saved, WriteError};
+use cachebench_files::write::Saved;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::plot_files::Pngs;
@@ -124,19 +124,10 @@ pub(in crate::command_line) fn save_all<'a>(
 ) -> SavedResults<'a> {
     let asked = folder_for(&recording.outcome, folder);
     let saving = LongStep::begin("saving the results", is_quiet);
-    let saved = save(recording, provenance, &asked);
-    let mut exit = exit_of(recording);
-    let mut folder = asked;
-    if let Ok(Saved {
-        path,
-        instead: Some(_),
-    }) = &saved
-    {
-        exit = Exit::CouldNot;
-        folder = path.with_file_name("").components().collect();
-    }
+    let exit = exit_of(recording);
+    let mut written = save(recording, provenance, &asked);
+    let folder = written.folder.clone();
     let mut recording = Cow::Borrowed(recording);
-    let mut written = Written::new(&folder, saved.map(|saved| vec![saved.path]));
     if let Some(path) = written.files.first() {
         match read::read(path) {
             Ok(stored) => recording = Cow::Owned(stored),
@@ -146,7 +137,7 @@ pub(in crate::command_line) fn save_all<'a>(
                     "other commands cannot read these results: {error}"
                 ));
             }
-            Err(error) => written = written.and(|| Err(error)),
+            Err(error) => written.note(Err(error)),
         }
     }
     drop(saving);
@@ -177,9 +168,9 @@ impl SavedResults<'_> {
     /// Like [`Self::publish`], after the caller has `printed` the result in its own way.
     pub(crate) fn finish(self, printed: anyhow::Result<()>) -> anyhow::Result<Exit> {
         let folder = self.written.folder.clone();
-        self.written.finish(printed)?;
+        let exit = self.written.finish(printed, self.exit)?;
         tell_failure(&self.recording, &folder);
-        Ok(self.exit)
+        Ok(exit)
     }
 }
 
@@ -216,24 +207,23 @@ pub(crate) fn folder_for(outcome: &Outcome, asked: &Path) -> PathBuf {
 }
 
 /// Saves the recording in `folder`. If that fails, saves it in a temporary folder and warns.
-///
-/// # Errors
-///
-/// When neither folder can be written.
-pub(crate) fn save(
+pub(in crate::command_line) fn save(
     recording: &Recording,
     provenance: &Provenance,
     folder: &Path,
-) -> Result<Saved, WriteError> {
+) -> Written {
     let fallback = fallback_folder(&recording.first_plan().name);
-    let saved = write::save_with_provenance(recording, provenance, folder, &fallback)?;
-    if let (Some(error), Some(folder)) = (&saved.instead, saved.path.parent()) {
-        terminal::warning(&format!(
-            "{error}; the results were saved in {} instead",
-            folder.display()
-        ));
+    let saved = write::save_with_provenance(recording, provenance, folder, &fallback);
+    let mut written = Written::at(folder);
+    if let Ok(Saved {
+        path,
+        instead: Some(error),
+    }) = &saved
+    {
+        written.move_to(path.with_file_name("").components().collect(), error);
     }
-    Ok(saved)
+    written.note(saved.map(|saved| vec![saved.path]));
+    written
 }
 
 /// Returns the temporary folder that is used when the wanted one cannot be written.

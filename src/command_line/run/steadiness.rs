@@ -2,11 +2,12 @@
 
 use cachebench_model::plan::Capacity;
 use cachebench_model::plan::Experiment;
+use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_planning::steady::Caches;
 use cachebench_planning::steady::unsteady::{self, Answered};
+use cachebench_planning::steady::{Cache, Caches};
 use cachebench_simulator::{CacheSetting, Policy, variants};
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{phases, select};
@@ -50,56 +51,55 @@ pub(crate) type Simulated = (Experiment, Vec<CacheSetting>, Option<ServerMemory>
 
 /// The variants of `recording` are those of all `passes`.
 pub(crate) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) {
-    let all = passes.iter().flat_map(|(experiment, settings, server)| {
-        (0..settings.len()).map(move |place| (Caches::new(experiment, settings, *server), place))
+    let caches = passes.iter().flat_map(|(experiment, settings, server)| {
+        let caches = Caches::new(experiment, settings, *server);
+        (0..settings.len()).map(move |variant| Some(caches.get(variant)))
     });
+    let caches: Vec<_> = caches.collect();
     // A sample can leave variants out.
-    if all.clone().count() == recording.variants.len()
+    if caches.len() == recording.variants.len()
         && let Some(answered) = answered(recording)
     {
-        unsteady::mark(recording, answered, |variant| all.clone().nth(variant));
+        unsteady::mark(recording, answered, &caches);
     }
 }
 
 pub(crate) fn judge_run(recording: &mut Recording, experiment: &Experiment) {
-    if !recording.parts.is_empty() {
-        return;
+    if recording.parts.is_empty()
+        && let Some(answered) = answered(recording)
+    {
+        let variants = experiment.plans().zip(&recording.variants);
+        let caches: Vec<_> = variants
+            .map(|(plan, record)| measured_cache(plan, record, recording))
+            .collect();
+        unsteady::mark(recording, answered, &caches);
     }
-    let Some(answered) = answered(recording) else {
-        return;
+}
+
+/// What the workload leaves open is as the server has shown it.
+fn measured_cache<'a>(
+    plan: &'a Plan,
+    record: &VariantRecord,
+    recording: &Recording,
+) -> Option<Cache<'a>> {
+    let shown = recording.server_of(&record.label);
+    let usual = if plan.target.is_embedded() {
+        cachebench_workload::eviction::default_server(plan)
+    } else {
+        ServerMemory::closest(&shown.name, &shown.version)
     };
-    let all: Vec<_> = (0..recording.variants.len())
-        .map(|variant| {
-            let alone = experiment.only_variant(variant);
-            let own = alone.first();
-            let shown = recording.server_of(&recording.variants[variant].label);
-            let server = Some(if own.target.is_embedded() {
-                cachebench_workload::eviction::default_server(own).memory()
-            } else {
-                ServerMemory::closest(&shown.name, &shown.version)
-            });
-            let mut settings = variants::of_workload(&alone, server).ok()?;
-            let setting = settings.first_mut()?;
-            // What the workload leaves open is as the server has shown it.
-            if let (None, Some(policy)) = (directive(own, POLICY), shown.configuration.get(POLICY))
-            {
-                setting.policy = Policy::named(policy).ok()?;
-            }
-            if let (Capacity::AsConfigured, bytes @ 1..) = (
-                own.capacity,
-                recording.variants[variant]
-                    .repetitions
-                    .first()?
-                    .maxmemory_bytes,
-            ) && own.target.is_external()
-            {
-                setting.size = variants::size(Capacity::Bytes(bytes), server);
-            }
-            Some((alone, settings, server))
-        })
-        .collect();
-    unsteady::mark(recording, answered, |variant| {
-        let (experiment, settings, server) = all.get(variant)?.as_ref()?;
-        Some((Caches::new(experiment, settings, *server), variant))
-    });
+    let server = variants::server_of(plan, Some(usual));
+    let mut setting = variants::of_plan(plan, server).ok()?;
+    if let (None, Some(policy)) = (directive(plan, POLICY), shown.configuration.get(POLICY)) {
+        setting.policy = Policy::named(policy).ok()?;
+    }
+    let bytes = record.repetitions.first()?.maxmemory_bytes;
+    if plan.capacity == Capacity::AsConfigured && bytes > 0 && plan.target.is_external() {
+        setting.size = variants::size(Capacity::Bytes(bytes), server);
+    }
+    Some(Cache {
+        plan,
+        setting,
+        server,
+    })
 }

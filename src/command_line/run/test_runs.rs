@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use crate::command_line::exit_code::Exit;
 use crate::command_line::one_line::memtier::redis_test::Skipped;
 use crate::command_line::source::test_files::{Chosen, TestFile};
 use crate::command_line::terminal;
@@ -114,10 +113,6 @@ fn time_left(done: &[TestResult], left: usize) -> String {
         " about {} left;",
         format::long_seconds((mean_s * left as f64).ceil())
     )
-}
-
-pub(crate) fn exit(results: &TestResults) -> Exit {
-    crate::command_line::exit_code::of_verdict(results.ending(), results.is_strict)
 }
 
 /// The subject and the further files of a command line.

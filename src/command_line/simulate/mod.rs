@@ -11,7 +11,7 @@ use std::process::Command;
 
 use super::exit_code::{self, Exit};
 use super::options::png_args::PngArgs;
-use super::options::server_name::{modelled, refuse_memcached, server_named};
+use super::options::server_name::{refuse_memcached, server_named};
 use super::options::shared::{Out, PrintWorkload};
 use super::options::{self, Options, output_format::ScreenFormat};
 use super::plan::sources::{self, SourceArgs, TodayArgs};
@@ -23,10 +23,10 @@ use super::source::{self, Source, file_kind::Input, outside_files};
 use super::terminal;
 use super::terminal::long_step::LongStep;
 use cachebench_model::plan::Dimension;
-use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target, Ttl};
+use cachebench_model::plan::{Capacity, MEMORY_LIKE, Target, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning::Warning;
-use cachebench_model::server_memory::{ServerMemory, ServerVersion, unmeasured};
+use cachebench_model::server_memory::{ServerMemory, unmeasured};
 use cachebench_model::{Family, PolicyKind};
 use cachebench_planning::goal::{Sought, ttl_setting};
 use cachebench_planning::size_search::{self, Findings, Method};
@@ -165,11 +165,7 @@ fn write_caches(
 ) -> Result<String, BadInput> {
     let on_servers = |policy: &Policy| name_on_servers(&policy.text()).to_owned();
     let policies = arguments.policies()?.iter().map(on_servers).collect();
-    let mut options = arguments.options.with(Setting::Policy, policies);
-    if !arguments.replaces_compared_sizes() {
-        let sizes = arguments.around_today().into_iter().map(words::bytes);
-        options = options.with(Setting::Capacity, sizes.collect());
-    }
+    let options = arguments.options.with(Setting::Policy, policies);
     let mut in_command = vec![Setting::Policy, Setting::Capacity];
     in_command.retain(|setting| {
         let mut for_run = changes.clone();
@@ -383,7 +379,8 @@ fn publish_study(arguments: &Arguments, mut study: report::study::Study) -> anyh
     let plots = [study.plot()];
     let document = &study.describe(&plots);
     let folder = runs::folder(arguments.out.as_deref(), "study");
-    let written = Written::new(&folder, study.write_csv(&folder).map(|table| vec![table]))
+    let written = Written::at(&folder)
+        .and(|| study.write_csv(&folder).map(|table| vec![table]))
         .and(|| report::key_patterns::write(document, &plots, &folder, arguments.png.wanted()));
     study.files = written.paths();
     let exit = if study.failed.is_empty() {
@@ -435,7 +432,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     let folder = runs::folder(arguments.out.as_deref(), &name.to_string_lossy());
     let pngs = arguments.png.wanted();
     let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE, pngs);
-    let written = Written::new(&folder, files);
+    let written = Written::at(&folder).and(|| files);
     let output = Simulation {
         schema: SCHEMA,
         answer: prediction.answer(),
@@ -517,28 +514,41 @@ impl Arguments {
     /// Finds out what the files are, and leaves in `options` the sizes, policies and memory model that count.
     fn settle_options(&mut self) {
         self.input = (self.source.as_deref()).map(|source| self.trace.input(source));
-        if !self.options.has(Setting::Capacity)
-            && let Some(sizes) = self.today.sizes_of_caches()
-        {
-            self.options = self.options.with(Setting::Capacity, sizes);
-            self.today.sizes = None;
-        }
-        // A capture and --keys have a model of today's cache. For other sources, today's limit and policy are the caches to show.
-        if self.input.is_some_and(|input| input != Input::Capture) && self.today.sizes.is_none() {
-            if !self.options.has(Setting::Capacity) && !self.goal.finds_size() {
-                let sizes = self.around_today().into_iter().map(words::bytes);
-                self.options = self.options.with(Setting::Capacity, sizes.collect());
-            }
-            if let Some(todays) = self.today.maxmemory_policy.clone() {
-                let policies = [&[todays], self.options.values(Setting::Policy)].concat();
-                self.options = self.options.with(Setting::Policy, policies);
-            }
-        }
         let edits = self.options.edits();
+        let is_set = |setting| workload::set_for(setting, &edits).is_some();
         for setting in [Setting::Capacity, Setting::Policy, Setting::MemoryLike] {
-            if self.options.has(setting) && workload::set_for(setting, &edits).is_some() {
+            if self.options.has(setting) && is_set(setting) {
                 terminal::warning(&workload::overridden(options::name(setting)));
                 self.options = self.options.without(&[setting]);
+            }
+        }
+        // A capture has a model of today's cache. For other sources, today's limit and policy are the caches to show.
+        if self.input == Some(Input::Capture) || self.today.sizes.is_some() {
+            return;
+        }
+        if let Some(today) = self.today.maxmemory.filter(|bytes| *bytes > 0) {
+            if !self.replaces_compared_sizes() && !is_set(Setting::Capacity) {
+                let sizes = [today / 2, today, today.saturating_mul(2)].map(words::bytes);
+                self.options = self.options.with(Setting::Capacity, sizes.into());
+            } else if self.today.hit_ratio.is_none() {
+                terminal::ignored(
+                    "--maxmemory",
+                    "other options choose the sizes; leave it out",
+                );
+            }
+        }
+        // For --keys, today's policy is a default of the workload.
+        if let Some(todays) = self
+            .today
+            .maxmemory_policy
+            .clone()
+            .filter(|_| self.input.is_some())
+        {
+            if is_set(Setting::Policy) {
+                terminal::warning(&workload::overridden("--maxmemory-policy"));
+            } else {
+                let policies = [&[todays], self.options.values(Setting::Policy)].concat();
+                self.options = self.options.with(Setting::Policy, policies);
             }
         }
     }
@@ -616,10 +626,10 @@ impl Arguments {
             || self.today.maxmemory.is_some()
     }
 
-    /// The server of `--memory-like` and its name. Several are variants of the plan instead.
-    fn server(&self) -> Result<Option<(&str, ServerMemory)>, BadInput> {
+    /// The server of `--memory-like`. Several are variants of the workload instead.
+    fn server(&self) -> Result<Option<ServerMemory>, BadInput> {
         match self.options.values(Setting::MemoryLike) {
-            [name] if name != PAYLOAD => Ok(Some((modelled(name), server_named(name)?))),
+            [name] if name != PAYLOAD => server_named(name).map(Some),
             _ => Ok(None),
         }
     }
@@ -725,27 +735,12 @@ impl Arguments {
         Ok((with(experiment, &sizes)?, None))
     }
 
-    /// Half of today's limit, that limit, and twice as much; empty if there is none.
-    fn around_today(&self) -> Vec<u64> {
-        let today = self.today.maxmemory.filter(|bytes| *bytes > 0);
-        today.map_or(Vec::new(), |today| {
-            vec![today / 2, today, today.saturating_mul(2)]
-        })
-    }
-
     /// The sizes for a steady state if the options give none. Empty if the workload decides.
     fn steady_sizes(
         &self,
         experiment: &Experiment,
         method: Method,
     ) -> Result<Vec<Capacity>, BadInput> {
-        if !self.around_today().is_empty() {
-            return Ok(self
-                .around_today()
-                .into_iter()
-                .map(Capacity::Bytes)
-                .collect());
-        }
         let written = variants::of_workload(experiment, method.server)?;
         let is_open = written
             .iter()
@@ -846,36 +841,22 @@ impl Arguments {
 
     /// The server whose memory per key counts.
     fn counted_server(&self, experiment: &mut Experiment) -> anyhow::Result<Option<ServerMemory>> {
-        if let Some((name, server)) = self.server()? {
-            experiment
-                .plans_mut()
-                .for_each(|plan| replace_memory_like(plan, name, server));
-            return Ok(Some(server));
-        }
+        let named = self.server()?;
         // A share of the bytes is one of the names and values in the trace.
         let counts_payload = self.options.values(Setting::MemoryLike) == [PAYLOAD]
             || self
                 .sizes()?
                 .iter()
                 .any(|size| matches!(size, Size::OfBytes(_)));
-        if counts_payload {
+        if counts_payload || named.is_some() {
             for plan in experiment.plans_mut() {
                 plan.directives
                     .retain(|directive| directive.name != MEMORY_LIKE);
             }
         }
-        Ok((!counts_payload && !experiment.first().is_on_memcached())
-            .then(|| server_of(&experiment.first().target).0))
-    }
-}
-
-/// Makes `--memory-like NAME` count in place of the directive `memory-like` of a workload.
-fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) {
-    plan.directives.retain(|one| one.name != MEMORY_LIKE);
-    // Only the directive tells Redis 8.2 from 8.8.
-    if server == ServerMemory::Redis82 {
-        plan.directives
-            .push(Directive::new(MEMORY_LIKE, name.to_ascii_lowercase()));
+        let plan = experiment.first();
+        let is_modelled = !counts_payload && !plan.is_on_memcached();
+        Ok(named.or_else(|| is_modelled.then(|| server_of(&plan.target).0)))
     }
 }
 
@@ -884,7 +865,7 @@ fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) {
 fn server_of(target: &Target) -> (ServerMemory, Option<String>) {
     match target {
         Target::Embedded { .. } | Target::EmbeddedCluster { .. } | Target::Endpoint(_) => {
-            (ServerVersion::USUAL.memory(), None)
+            (ServerMemory::USUAL, None)
         }
         Target::Spawn { program } | Target::SpawnCluster { program, .. } => {
             let version = Command::new(program).arg("--version").output();

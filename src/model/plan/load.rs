@@ -33,9 +33,9 @@ pub struct Phase {
     /// Whether it has `warm_up: auto`. Its end is only a limit, until the caches are known.
     #[serde(default, skip_serializing_if = "is_default")]
     pub lasts_until_steady: bool,
-    /// Whether it is a `flood` with a name from the workload, instead of the usual one.
+    /// Whether its kind is `flood`.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub is_named_flood: bool,
+    pub is_flood: bool,
     /// The search for the highest rate, if the phase has one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub search: Option<Search>,
@@ -59,7 +59,7 @@ impl Phase {
             action,
             is_warm_up: false,
             lasts_until_steady: false,
-            is_named_flood: false,
+            is_flood: false,
             search: None,
         }
     }
@@ -72,7 +72,7 @@ impl Phase {
             action,
             is_warm_up: _,
             lasts_until_steady: _,
-            is_named_flood: _,
+            is_flood: _,
             search: _,
         } = self;
         let mut action = action.clone();
@@ -99,7 +99,7 @@ impl Phase {
             beside: _,
             is_warm_up: _,
             lasts_until_steady: _,
-            is_named_flood: _,
+            is_flood: _,
             search: _,
         } = self;
         if let Action::Load(Load {
@@ -119,7 +119,7 @@ impl Phase {
             beside: _,
             is_warm_up: _,
             lasts_until_steady: _,
-            is_named_flood: _,
+            is_flood: _,
             search: _,
         } = self;
         #[rustfmt::skip]
@@ -135,15 +135,6 @@ impl Phase {
     pub fn options(&self) -> &PhaseOptions {
         static NONE: LazyLock<PhaseOptions> = LazyLock::new(PhaseOptions::default);
         self.load().map_or_else(|| &*NONE, |load| &load.options)
-    }
-
-    pub fn is_flood(&self) -> bool {
-        // Floods without a name are `flood`, `flood-2` and so on.
-        self.is_named_flood
-            || self
-                .name
-                .trim_end_matches(|one: char| one == '-' || one.is_ascii_digit())
-                == "flood"
     }
 
     pub fn load_mut(&mut self) -> Option<&mut Load> {

@@ -148,7 +148,7 @@ impl Plan {
             return false;
         };
         phase.is_warm_up
-            || !phase.is_flood()
+            || !phase.is_flood
                 && phase.load().is_some_and(Load::saves_each_key)
                 && later
                     .iter()

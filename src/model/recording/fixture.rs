@@ -383,7 +383,7 @@ pub fn ramp() -> Recording {
     };
     for own in recording.experiment.plans_mut() {
         own.phases = vec![Phase {
-            is_named_flood: false,
+            is_flood: false,
             is_warm_up: false,
             lasts_until_steady: false,
             search: None,

@@ -16,7 +16,7 @@ use std::rc::Rc;
 
 use crate::patterns::PatternRules;
 use cachebench_model::plan::{Plan, Rate, Ttl};
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_simulator::buffered_replies;
 use cachebench_simulator::variants::parameters;
@@ -72,11 +72,11 @@ fn reply_bytes(patterns: &[DescribedPattern]) -> f64 {
 /// Returns `None` if no phase reads or writes a key. `given_per_s` is the rate of a closed loop.
 pub(crate) fn convert(
     plan: &Plan,
-    server: ServerVersion,
+    server: ServerMemory,
     rules: &PatternRules,
     given_per_s: Option<f64>,
 ) -> Option<Converted> {
-    let mut description = Description::of(plan, Some(server.memory()), given_per_s);
+    let mut description = Description::of(plan, Some(server), given_per_s);
     let busiest = stages::busiest(plan, &description.stages)?;
     let (mut streams, expiring_s) = description.with_leftovers(busiest, description.stages.len());
     let mut notes = Vec::from_iter(choice(&description, busiest));
@@ -104,7 +104,7 @@ pub(crate) fn convert(
     let mut simulation = None;
     if is_simulated {
         let stages = &stages[..=busiest];
-        let server = server.memory();
+        let server = server;
         let simulator = WorkloadSimulator::new(plan, stages, effects, &streams, &patterns, server)?;
         simulation = Some(Simulation {
             simulator: Rc::new(simulator),
@@ -114,7 +114,7 @@ pub(crate) fn convert(
         notes.push(USUAL_PARAMETERS.to_owned());
     }
     let masters = plan.masters();
-    let empty_bytes = cachebench_simulator::final_empty_bytes(plan, server.memory());
+    let empty_bytes = cachebench_simulator::final_empty_bytes(plan, server);
     let mut stored = streams.all.iter().filter(|stream| stream.store().is_some());
     Some(Converted {
         workload: Described {

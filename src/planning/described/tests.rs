@@ -5,7 +5,7 @@ use crate::loaded::{Loaded, Stated};
 use crate::patterns::PatternRules;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::Plan;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 
 use cachebench_sizing::answer::AssumptionKind;
 use cachebench_sizing::details::Verdict;
@@ -60,7 +60,7 @@ fn planned_for(
         traffic_factor,
         database_limit_per_s,
         requests_per_s: None,
-        server: ServerVersion::USUAL.memory(),
+        server: ServerMemory::USUAL,
         node_types: Vec::new(),
         replicas_per_master: 0,
     };
@@ -458,7 +458,7 @@ fn each_of_todays_masters_takes_the_memory_of_an_empty_server() {
 fn converted(yaml: &str) -> super::Converted {
     super::convert(
         parsed(yaml).first(),
-        ServerVersion::USUAL,
+        ServerMemory::USUAL,
         &PatternRules::default(),
         None,
     )

@@ -6,7 +6,7 @@ use cachebench_model::limits::AUTO_WARM_UP_REQUESTS;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::metric::{AnyMetric, Part};
 use cachebench_model::plan::{Expectation, PhaseEnd, Plan};
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_simulator::miniature::ROUGH;
 use cachebench_simulator::miniature::warming::MARGIN;
@@ -21,7 +21,7 @@ pub fn for_run(mut experiment: Experiment) -> Experiment {
     if !phases.any(|phase| phase.lasts_until_steady) {
         return experiment;
     }
-    let server = Some(ServerVersion::USUAL.memory());
+    let server = Some(ServerMemory::USUAL);
     for mut load in experiment.by_load() {
         let settings = variants::of_workload(&load, server).unwrap_or_default();
         resolve(&mut load, &settings, server, true);
@@ -103,9 +103,9 @@ fn needed_requests(caches: Caches<'_>, phase: usize) -> Option<(f64, SteadyTraff
             |metric| matches!(metric, AnyMetric::Phase(_, Part::Space(own), _) if own == space),
         )
     };
-    let needs = caches.for_each(|variant| {
-        let traffic = caches.traffic(variant, Some(phase), None)?;
-        let miniature = caches.miniature(variant, caches.settings[variant], &traffic);
+    let needs = caches.for_each(|cache| {
+        let traffic = cache.traffic(Some(phase), None)?;
+        let miniature = cache.miniature(&traffic);
         let warm_s = match miniature.steady_and_warm_up(ROUGH) {
             Ok(steady) => {
                 let asked = steady

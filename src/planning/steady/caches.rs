@@ -9,7 +9,39 @@ use cachebench_model::plan::{Expectation, Phase, Plan};
 use cachebench_model::recording::steady_state::{Relation, SteadySpace, SteadyState};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::{Miniature, Steady, SteadyPattern};
-use cachebench_simulator::{CacheSetting, closed_loop_rate, steady_caches, variants};
+use cachebench_simulator::{CacheSetting, CacheSize, closed_loop_rate, steady_caches, variants};
+
+/// The cache of one variant.
+#[derive(Clone, Copy)]
+pub struct Cache<'a> {
+    pub plan: &'a Plan,
+    pub setting: CacheSetting,
+    pub server: Option<ServerMemory>,
+}
+
+impl Cache<'_> {
+    /// Returns `None` unless the plan generates all its requests itself. `measured_per_s` is the rate of a closed loop on a real clock.
+    pub(super) fn traffic(
+        self,
+        phase: Option<usize>,
+        measured_per_s: Option<f64>,
+    ) -> Option<SteadyTraffic> {
+        if self.plan.application.is_some() || self.plan.has_trace() {
+            return None;
+        }
+        let per_s = measured_per_s.unwrap_or_else(|| closed_loop_rate(self.plan));
+        SteadyTraffic::of(self.plan, self.server, phase, per_s)
+    }
+
+    pub(super) fn with_size(mut self, size: CacheSize) -> Self {
+        self.setting.size = size;
+        self
+    }
+
+    pub(super) fn miniature(self, traffic: &SteadyTraffic) -> Miniature<'_> {
+        steady_caches::miniature(self.plan, self.setting, self.server, &traffic.patterns)
+    }
+}
 
 /// The caches of one load, one for each variant.
 #[derive(Clone, Copy)]
@@ -38,41 +70,17 @@ impl<'a> Caches<'a> {
         self.experiment.first()
     }
 
-    fn server(&self, variant: usize) -> Option<ServerMemory> {
-        variants::server_of(self.experiment.plan(variant), self.server)
-    }
-
-    /// Returns `None` unless the plan generates all its requests itself. `measured_per_s` is the rate of a closed loop on a real clock.
-    pub(super) fn traffic(
-        &self,
-        variant: usize,
-        phase: Option<usize>,
-        measured_per_s: Option<f64>,
-    ) -> Option<SteadyTraffic> {
+    pub fn get(&self, variant: usize) -> Cache<'a> {
         let plan = self.experiment.plan(variant);
-        if plan.application.is_some() || plan.has_trace() {
-            return None;
+        Cache {
+            plan,
+            setting: self.settings[variant],
+            server: variants::server_of(plan, self.server),
         }
-        let per_s = measured_per_s.unwrap_or_else(|| closed_loop_rate(plan));
-        SteadyTraffic::of(plan, self.server(variant), phase, per_s)
-    }
-
-    pub(super) fn miniature<'t>(
-        &self,
-        variant: usize,
-        setting: CacheSetting,
-        traffic: &'t SteadyTraffic,
-    ) -> Miniature<'t> {
-        steady_caches::miniature(
-            self.experiment.plan(variant),
-            setting,
-            self.server(variant),
-            &traffic.patterns,
-        )
     }
 
     /// Does `work` for each variant, on all cores.
-    pub(super) fn for_each<T: Send>(&self, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
+    pub(super) fn for_each<T: Send>(&self, work: impl Fn(Cache<'a>) -> T + Sync) -> Vec<T> {
         let count = self.settings.len();
         let work = &work;
         let threads = thread::available_parallelism()
@@ -83,7 +91,7 @@ impl<'a> Caches<'a> {
                 scope.spawn(move || {
                     (first..count)
                         .step_by(threads)
-                        .map(|variant| (variant, work(variant)))
+                        .map(|variant| (variant, work(self.get(variant))))
                         .collect::<Vec<_>>()
                 })
             };
@@ -108,7 +116,7 @@ pub(crate) fn is_about_a_change(plan: &Plan) -> bool {
         || plan
             .phases
             .iter()
-            .any(|phase: &Phase| phase.is_flood() || phase.search.is_some())
+            .any(|phase: &Phase| phase.is_flood || phase.search.is_some())
         || plan
             .answer_metrics()
             .chain(plan.expect.iter().flat_map(Expectation::metrics))

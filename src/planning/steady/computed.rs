@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use super::caches::{Caches, is_about_a_change, state};
+use super::caches::{Cache, Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::modes::Mode;
@@ -13,9 +13,7 @@ use cachebench_model::recording::records::{
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::recording::warning::Warning;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH, Steady};
-use cachebench_simulator::{
-    CacheSetting, CacheSize, Policy, SimulateError, buffered_replies, steady_caches,
-};
+use cachebench_simulator::{CacheSize, Policy, SimulateError, buffered_replies, steady_caches};
 use cachebench_workload::POLICY;
 
 /// A curve has so many sizes, each half of the next.
@@ -32,12 +30,12 @@ fn refusal(obstacle: &str) -> SimulateError {
     ))
 }
 
-fn traffic(caches: Caches<'_>, variant: usize) -> Result<SteadyTraffic, SimulateError> {
+fn traffic(cache: Cache<'_>) -> Result<SteadyTraffic, SimulateError> {
     Mode::Simulate
-        .check(caches.plan())
+        .check(cache.plan)
         .map_err(SimulateError::Directive)?;
-    let traffic = caches
-        .traffic(variant, None, None)
+    let traffic = cache
+        .traffic(None, None)
         .ok_or_else(|| refusal("the workload does not generate all of its requests for keys"))?;
     traffic
         .obstacle
@@ -66,11 +64,8 @@ fn is_computed(metric: AnyMetric, phase: usize) -> bool {
 /// warm-up of its own length is still simulated if that is quick, because released results have the metrics of each phase.
 pub fn answers(caches: Caches<'_>) -> bool {
     let is_slow_to_simulate = |traffic: SteadyTraffic| {
-        let unlimited = CacheSetting {
-            size: CacheSize::Unlimited,
-            ..caches.settings[0]
-        };
-        let warm_s = caches.miniature(0, unlimited, &traffic).warm_with_lru_s();
+        let unlimited = caches.get(0).with_size(CacheSize::Unlimited);
+        let warm_s = unlimited.miniature(&traffic).warm_with_lru_s();
         warm_s > traffic.warmed_s && warm_s * traffic.per_s > SIMULATED_WARM_UP_MAX
     };
     let is_automatic = caches
@@ -78,7 +73,7 @@ pub fn answers(caches: Caches<'_>) -> bool {
         .phases
         .iter()
         .any(|phase| phase.lasts_until_steady);
-    tells_all(caches) && (is_automatic || traffic(caches, 0).is_ok_and(is_slow_to_simulate))
+    tells_all(caches) && (is_automatic || traffic(caches.get(0)).is_ok_and(is_slow_to_simulate))
 }
 
 /// Whether the caches have a steady state with all metrics that their plan names.
@@ -98,27 +93,20 @@ pub fn tells_all(caches: Caches<'_>) -> bool {
             .settings
             .iter()
             .all(|setting| matches!(setting.policy, Policy::Eviction(_)))
-        && traffic(caches, 0).is_ok_and(has_metrics)
+        && traffic(caches.get(0)).is_ok_and(has_metrics)
 }
 
 /// Powers of two up to the first size that holds all keys of a variant, in keys or in bytes. Empty if no size does.
-fn sizes(caches: Caches<'_>, variant: usize, traffic: &SteadyTraffic) -> Vec<Capacity> {
-    let setting = caches.settings[variant];
-    let Ok(all) = caches
-        .miniature(
-            variant,
-            CacheSetting {
-                size: CacheSize::Unlimited,
-                ..setting
-            },
-            traffic,
-        )
+fn sizes(cache: Cache<'_>, traffic: &SteadyTraffic) -> Vec<Capacity> {
+    let Ok(all) = cache
+        .with_size(CacheSize::Unlimited)
+        .miniature(traffic)
         .steady(ROUGH)
     else {
         return Vec::new();
     };
     let halved = |most: u64| (0..SIZES).rev().map(move |halvings| most >> halvings);
-    match setting.size {
+    match cache.setting.size {
         CacheSize::Keys(_) => halved(all.keys.ceil() as u64)
             .filter(|keys| *keys > 0)
             .map(Capacity::Keys)
@@ -141,13 +129,13 @@ fn sizes(caches: Caches<'_>, variant: usize, traffic: &SteadyTraffic) -> Vec<Cap
 ///
 /// When the traffic has no steady state.
 pub fn usual_sizes(caches: Caches<'_>) -> Result<Vec<Capacity>, SimulateError> {
-    Ok(sizes(caches, 0, &traffic(caches, 0)?))
+    Ok(sizes(caches.get(0), &traffic(caches.get(0))?))
 }
 
 /// The hit ratios of other sizes, for the first variant of each policy.
 fn curves(caches: Caches<'_>) -> Vec<Option<Vec<(u64, f64)>>> {
-    caches.for_each(|variant| {
-        let setting = caches.settings[variant];
+    caches.for_each(|cache| {
+        let setting = cache.setting;
         let same_policy = || {
             caches
                 .settings
@@ -157,7 +145,7 @@ fn curves(caches: Caches<'_>) -> Vec<Option<Vec<(u64, f64)>>> {
         if same_policy().next() != Some(&setting) {
             return None;
         }
-        let traffic = traffic(caches, variant).ok()?;
+        let traffic = traffic(cache).ok()?;
         let point = |capacity: Capacity| {
             let (Capacity::Keys(amount) | Capacity::Bytes(amount)) = capacity else {
                 return None;
@@ -166,8 +154,9 @@ fn curves(caches: Caches<'_>) -> Vec<Option<Vec<(u64, f64)>>> {
             same_policy()
                 .all(|known| known.size != size)
                 .then_some(())?;
-            let steady = caches
-                .miniature(variant, CacheSetting { size, ..setting }, &traffic)
+            let steady = cache
+                .with_size(size)
+                .miniature(&traffic)
                 .steady(ROUGH)
                 .ok()?;
             Some((
@@ -176,7 +165,7 @@ fn curves(caches: Caches<'_>) -> Vec<Option<Vec<(u64, f64)>>> {
             ))
         };
         Some(
-            sizes(caches, variant, &traffic)
+            sizes(cache, &traffic)
                 .into_iter()
                 .filter_map(point)
                 .collect::<Vec<_>>(),
@@ -222,11 +211,8 @@ pub fn recording_with_curves(caches: Caches<'_>) -> Result<Recording, SimulateEr
 ///
 /// When the traffic has no steady state.
 pub fn hit_ratio(caches: Caches<'_>, effort: f64) -> Result<f64, SimulateError> {
-    let traffic = traffic(caches, 0)?;
-    let steady = caches
-        .miniature(0, caches.settings[0], &traffic)
-        .steady(effort)
-        .ok();
+    let traffic = traffic(caches.get(0))?;
+    let steady = caches.get(0).miniature(&traffic).steady(effort).ok();
     Ok(steady
         .and_then(|steady| state(&traffic, &steady, Relation::Computed).hit_ratio)
         .unwrap_or(0.0))
@@ -245,9 +231,9 @@ pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
 ///
 /// Those of [`recording`].
 pub(crate) fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateError> {
-    let results = caches.for_each(|variant| {
-        let traffic = traffic(caches, variant)?;
-        match caches.miniature(variant, caches.settings[variant], &traffic).steady(effort) {
+    let results = caches.for_each(|cache| {
+        let traffic = traffic(cache)?;
+        match cache.miniature(&traffic).steady(effort) {
             Err(NeverSteady::Grows) => Err(SimulateError::Directive("new keys without a TTL pile up for ever in an unlimited cache; give them a `ttl`, or add --capacity".to_owned())),
             Err(NeverSteady::NeedsAllRequests) => Err(SimulateError::Directive("scripts and belady have no steady state, because they need the real requests; leave such a policy out".to_owned())),
             steady => Ok((traffic, steady.ok())),

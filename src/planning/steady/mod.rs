@@ -7,5 +7,5 @@ pub mod computed;
 mod tests;
 pub mod unsteady;
 
-pub use caches::Caches;
 pub(crate) use caches::is_about_a_change;
+pub use caches::{Cache, Caches};

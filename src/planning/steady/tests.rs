@@ -57,16 +57,8 @@ fn remark(plan: &Experiment) -> Option<(Relation, Option<f64>)> {
         memory: false,
     };
     if unsteady::applies(&recording) {
-        unsteady::mark(&mut recording, answered, |variant| {
-            Some((
-                Caches {
-                    experiment: plan,
-                    settings: &settings,
-                    server: None,
-                },
-                variant,
-            ))
-        });
+        let cache = Caches::new(plan, &settings, None).get(0);
+        unsteady::mark(&mut recording, answered, &[Some(cache)]);
     }
     let (_, state) = recording.variants[0].steady_state()?;
     Some((

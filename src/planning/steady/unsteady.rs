@@ -1,6 +1,6 @@
 //! Finds out whether the caches of a run or a simulation were warm when they were measured.
 
-use super::caches::{Caches, is_about_a_change, state};
+use super::caches::{Cache, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Outcome, Recording, Sample, VariantRecord};
@@ -44,22 +44,18 @@ pub fn applies(recording: &Recording) -> bool {
         && plan.loads().all(|load| load.recorded.is_none())
 }
 
-/// If one of the variants was not warm, gives each its steady state. `caches_of` returns the caches that a variant belongs to, with its place among them.
-pub fn mark<'a>(
-    recording: &mut Recording,
-    answered: Answered,
-    caches_of: impl Fn(usize) -> Option<(Caches<'a>, usize)>,
-) {
+/// If one of the variants was not warm, gives each its steady state. There is an entry in `caches` for each.
+pub fn mark(recording: &mut Recording, answered: Answered, caches: &[Option<Cache<'_>>]) {
     let is_real = recording.server.clock != "virtual";
     let judged: Vec<_> = recording
         .variants
         .iter()
-        .enumerate()
-        .map(|(variant, record)| {
-            let (caches, place) = caches_of(variant)?;
+        .zip(caches)
+        .map(|(record, cache)| {
+            let cache = (*cache)?;
             let phase = record.repetitions.first()?.phases.get(answered.phase)?;
-            let requests = caches
-                .plan()
+            let requests = cache
+                .plan
                 .phases
                 .get(answered.phase)?
                 .load()?
@@ -68,10 +64,9 @@ pub fn mark<'a>(
                 .unwrap_or(phase.operations);
             let measured_per_s = (is_real && phase.elapsed_s > 0.0)
                 .then(|| requests.max(1) as f64 / phase.elapsed_s);
-            let traffic = caches.traffic(place, Some(answered.phase), measured_per_s)?;
+            let traffic = cache.traffic(Some(answered.phase), measured_per_s)?;
             (traffic.fills && !traffic.changes).then_some(Judged {
-                caches,
-                place,
+                cache,
                 traffic,
                 record,
                 answered,
@@ -99,8 +94,7 @@ pub fn mark<'a>(
 }
 
 struct Judged<'a> {
-    caches: Caches<'a>,
-    place: usize,
+    cache: Cache<'a>,
     traffic: SteadyTraffic,
     record: &'a VariantRecord,
     answered: Answered,
@@ -119,11 +113,8 @@ impl Judged<'_> {
     }
 
     fn may_be_young(&self) -> bool {
-        let setting = self.caches.settings[self.place];
-        let lru_s = self
-            .caches
-            .miniature(self.place, setting, &self.traffic)
-            .warm_with_lru_s();
+        let setting = self.cache.setting;
+        let lru_s = self.cache.miniature(&self.traffic).warm_with_lru_s();
         self.warmed_s()
             < match PolicyKind::of(setting.policy.name()).family {
                 Family::Lru | Family::ExactLru => WARM_UPS * lru_s,
@@ -156,7 +147,7 @@ impl Judged<'_> {
 
     /// By how much the measured hit ratio is above the `steady` one, without the part that chance explains.
     fn excess_hits(&self, steady: f64) -> f64 {
-        let phase = &self.caches.plan().phases[self.answered.phase];
+        let phase = &self.cache.plan.phases[self.answered.phase];
         let counted = self.record.reads_in(|name| name == phase.name);
         let reads = (counted.hits + counted.misses) as f64;
         let measured = counted.hits as f64 / reads;
@@ -175,8 +166,8 @@ impl Judged<'_> {
     }
 
     fn state(&self, effort: f64) -> Option<SteadyState> {
-        let setting = self.caches.settings[self.place];
-        let miniature = self.caches.miniature(self.place, setting, &self.traffic);
+        let setting = self.cache.setting;
+        let miniature = self.cache.miniature(&self.traffic);
         let steady = match miniature.steady_and_warm_up(effort) {
             Err(NeverSteady::RefusesWrites)
                 if self.traffic.obstacle.is_none() && !has_refused_writes(self.record) =>

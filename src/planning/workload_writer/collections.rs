@@ -1,7 +1,7 @@
 //! The memory of hashes, lists, sets and sorted sets, which is measured by writing them to a server without sockets.
 
 use cachebench_model::plan::KeyType;
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::model::bisection::first_in;
 use cachebench_sizing::sample::capture::KeyKind;
 use cachebench_traces::execution::{EventKind, Execution};
@@ -41,7 +41,7 @@ pub(super) fn key_type(value_type: &str) -> Option<KeyType> {
 
 impl Collection {
     /// Returns the memory in bytes without the hash tables of the database.
-    pub(crate) fn memory(self, server: ServerVersion) -> u64 {
+    pub(crate) fn memory(self, server: ServerMemory) -> u64 {
         let (name, value) = (
             "k".repeat(self.name_bytes),
             "v".repeat(self.element_bytes as usize),
@@ -51,7 +51,7 @@ impl Collection {
             self.elements,
         )];
         commands.extend(self.has_ttl.then(|| "EXPIRE {key} 60".to_owned()));
-        let (mut execution, mut bytes) = (Execution::like(server), 0);
+        let (mut execution, mut bytes) = (Execution::new(server), 0);
         for command in commands {
             let word = |word: &str| {
                 word.replace("{key}", &name)
@@ -80,7 +80,7 @@ impl Collection {
         kind: &KeyKind,
         has_ttl: bool,
         bytes: f64,
-        server: ServerVersion,
+        server: ServerMemory,
     ) -> Option<Self> {
         let key_type = key_type(&kind.value_type)?;
         let measured = bytes.min(MEASURED_BYTES_MAX);
@@ -98,7 +98,7 @@ impl Collection {
         };
         let counted = |size: u64| least(1, measured as u64 / size + 1, &|count| with(count, size));
         // Redis 7.0 has no compact encoding for sets of text.
-        let is_always_table = key_type == KeyType::Set && server.memory() == ServerMemory::Redis70;
+        let is_always_table = key_type == KeyType::Set && server == ServerMemory::Redis70;
         let is_table = matches!(kind.encoding.as_str(), "hashtable" | "skiplist");
         let needs_long =
             |elements: u32| is_table && !is_always_table && elements <= COMPACT_ELEMENTS;
@@ -130,7 +130,7 @@ pub(crate) fn converted(
     kind: &KeyKind,
     has_ttl: bool,
     bytes: f64,
-    servers: [ServerVersion; 2],
+    servers: [ServerMemory; 2],
 ) -> Option<f64> {
     if kind.value_type == "stream" || kind.encoding == "intset" || bytes < 1.0 {
         return None;

@@ -14,7 +14,7 @@ mod sizes;
 mod text;
 mod timing;
 
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::Order;
 use cachebench_sizing::details::{KeySpaceName, PatternResult};
@@ -53,7 +53,7 @@ pub struct Traffic<'a> {
     /// The key space of each pattern.
     names: &'a [KeySpaceName],
     /// The server whose memory per key the model has.
-    server: ServerVersion,
+    server: ServerMemory,
     policy: Policy,
     /// The room for keys on all masters together in bytes; none without a limit.
     cache_bytes: Option<u64>,
@@ -147,7 +147,7 @@ impl<'a> Traffic<'a> {
             server: planned
                 .details
                 .server_name
-                .and_then(ServerVersion::named)
+                .and_then(ServerMemory::named)
                 .unwrap_or(answer.question.server.into()),
             policy: Policy(answer.question.policy.clone()),
             cache_bytes: Some(answer.order.cache_bytes),

@@ -1,4 +1,4 @@
-//! Names the key spaces of a workload. Unless the user asks for it, no name has a word of the source.
+//! Names the key spaces of a workload. On request, no name has a word of the source.
 
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::collections::{self, COMPACT_ELEMENTS, Collection};
 use cachebench_model::limits;
 use cachebench_model::plan::KeyType;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::model::Pattern;
 use cachebench_sizing::model::bisection::first_in;
 
@@ -35,7 +35,7 @@ impl Data {
     /// `text_bytes` is the length of a name without its number, and `keys` the highest number.
     pub(super) fn of(
         pattern: &Pattern,
-        server: ServerVersion,
+        server: ServerMemory,
         text_bytes: usize,
         keys: f64,
     ) -> Self {
@@ -44,13 +44,10 @@ impl Data {
         let digits = (shape.name_bytes as usize)
             .saturating_sub(text_bytes)
             .clamp(needed, 255);
-        let original = |size: &u32| {
-            server
-                .memory()
-                .key_bytes(shape.name_bytes.into(), (*size).into(), has_ttl) as f64
-        };
+        let original =
+            |size: &u32| server.key_bytes(shape.name_bytes.into(), (*size).into(), has_ttl) as f64;
         let mut bytes: Vec<f64> = shape.value_bytes.iter().map(original).collect();
-        let tables = server.memory().table_bytes(TYPICAL_KEYS) as f64 / TYPICAL_KEYS as f64;
+        let tables = server.table_bytes(TYPICAL_KEYS) as f64 / TYPICAL_KEYS as f64;
         let wanted = (shape.memory_bytes - tables * if has_ttl { 2.0 } else { 1.0 }).max(1.0);
         // The equally likely sizes lack the largest keys, which the mean includes.
         let factor = wanted / mean(&bytes);
@@ -95,7 +92,7 @@ fn mean(numbers: &[f64]) -> f64 {
 
 /// A key of the workload, apart from the size of its values.
 struct Key {
-    server: ServerVersion,
+    server: ServerMemory,
     key_type: KeyType,
     elements: u32,
     name_bytes: usize,
@@ -155,7 +152,6 @@ impl Key {
         if !self.key_type.is_collection() {
             return self
                 .server
-                .memory()
                 .key_bytes(self.name_bytes as u64, size, self.has_ttl);
         }
         let collection = Collection {

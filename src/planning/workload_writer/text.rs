@@ -138,12 +138,12 @@ fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
 /// The embedded server with a share of the cache's memory.
 fn embedded(traffic: &Traffic<'_>, share: f64) -> Map {
     let maxmemory = traffic.cache_bytes.map(|bytes| {
-        let empty = traffic.server.memory().without_keys_bytes(CONNECTIONS);
+        let empty = traffic.server.without_keys_bytes(CONNECTIONS);
         let kilobytes = ((bytes as f64 * share) as u64 + empty).div_ceil(1024);
         let room = format::bytes(bytes as f64 * share);
         Yaml::remarked(words::bytes(kilobytes * 1024), &format!("{room} for keys"))
     });
-    let like = traffic.server.memory().model();
+    let like = traffic.server.model();
     let directives = Map::block()
         .maybe("maxmemory", maxmemory)
         .with("maxmemory-policy", traffic.policy.0.as_str())

@@ -7,8 +7,8 @@ use super::subject::Subject;
 use super::words::{capitalized, count, counted, join, list, quoted};
 use super::{application, hit_ratio, lost_writes, outage};
 use crate::clients::{can_subscribe, loses_replies};
+use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Phase, Unit};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::FanOutRecord;
 use cachebench_model::recording::warning;
@@ -106,7 +106,7 @@ fn tell_coverage(run: &Run<'_>, draft: &mut Draft) {
             format::count((1.0 / share).round() as u64)
         ));
     }
-    if run.basis == Basis::Steady && run.plan.phases.iter().any(Phase::is_flood) {
+    if run.basis == Basis::Steady && run.plan.phases.iter().any(|phase| phase.is_flood) {
         draft.begin_with(
             "The steady state does not show what the flood does; leave `--steady` out for that."
                 .to_owned(),

@@ -9,7 +9,7 @@ use cachebench_model::server_memory::ServerMemory;
 
 fn caches(yaml: &str) -> (Plan, Vec<CacheSetting>) {
     let plan = cachebench_workload::parse(yaml).unwrap();
-    let settings = variants::of_workload(&plan, Some(ServerMemory::Redis82)).unwrap();
+    let settings = variants::of_workload(&plan, Some(ServerMemory::Redis88)).unwrap();
     (plan.first().clone(), settings)
 }
 

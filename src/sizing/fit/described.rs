@@ -83,7 +83,7 @@ impl DescribedPattern {
 
     fn fitted(&self, sources: &Sources<'_>, all_keys: f64) -> FittedPattern {
         let measured = Measured {
-            server: sources.server.memory(),
+            server: sources.server,
             bytes: &self.key_bytes,
             includes_tables: false,
             name_bytes: self.name_bytes,

@@ -18,7 +18,7 @@ use crate::sample::calibration::Calibration;
 use crate::sample::capture::{Activity, Capture, CrowdedSlot, KeyKind};
 use crate::sample::key_sample::SampledKey;
 use crate::scaled_traffic::Replay;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 
 /// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
 const UNSIZED_MAX: f64 = 0.02;
@@ -98,9 +98,9 @@ pub struct Sources<'a> {
     pub sizes: Option<&'a Capture>,
     pub given: Given,
     /// The server that will run on the nodes. The sizes in the log are those on this server.
-    pub server: ServerVersion,
+    pub server: ServerMemory,
     /// Returns the memory on the second server of a collection that needs so many bytes on the first. The flag says if it has a TTL.
-    pub convert: fn(&KeyKind, bool, f64, [ServerVersion; 2]) -> Option<f64>,
+    pub convert: fn(&KeyKind, bool, f64, [ServerMemory; 2]) -> Option<f64>,
     pub replay: Replay,
     pub miniature: super::simulation::Miniature,
     pub options: &'a dyn Fn(&str) -> PatternOptions,
@@ -156,7 +156,7 @@ impl Sources<'_> {
             .filter(|bytes| *bytes > 0)?;
         Some(
             bytes
-                .saturating_sub(self.server.memory().without_keys_bytes(1))
+                .saturating_sub(self.server.without_keys_bytes(1))
                 .max(bytes / 2) as f64,
         )
     }
@@ -400,7 +400,7 @@ impl<'a> Known<'a> {
         } else if stated.is_empty() {
             (SizesFrom::OtherKeys, sorted(for_sizes.filter_map(bytes)))
         } else {
-            let server = sources.server.memory();
+            let server = sources.server;
             let bytes = |value: &u64| {
                 server.key_bytes(name_bytes.into(), *value, !self.has_no_ttl()) as f64
             };
@@ -429,7 +429,7 @@ impl<'a> Known<'a> {
         let sampled_server = capture.and_then(Capture::server).unwrap_or(sources.server);
         let logged_keys = sources.log.map_or(0, |log| log.keys.len() as u64);
         let measured = Measured {
-            server: sampled_server.memory(),
+            server: sampled_server,
             bytes: &bytes,
             includes_tables: capture.is_some(),
             name_bytes,
@@ -438,14 +438,10 @@ impl<'a> Known<'a> {
         };
         self.sizes_from = from;
         self.bytes_today = measured.on(measured.server, String::new()).memory_bytes;
-        self.shape = measured.on(
-            sources.server.memory(),
-            value_type.cloned().unwrap_or_default(),
-        );
+        self.shape = measured.on(sources.server, value_type.cloned().unwrap_or_default());
         if let Some(kind) = kind.filter(|_| sampled_server != sources.server) {
             let servers = [sampled_server, sources.server];
-            let [tables, planned_tables] =
-                servers.map(|server| measured.table_bytes(server.memory()));
+            let [tables, planned_tables] = servers.map(|server| measured.table_bytes(server));
             if let Some(bytes) =
                 (sources.convert)(kind, measured.has_ttl, self.bytes_today - tables, servers)
             {

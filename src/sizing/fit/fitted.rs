@@ -31,7 +31,7 @@ use crate::model::rows::PRECISION;
 use crate::policy::Policy;
 use crate::sample::calibration::Calibration;
 use crate::sample::capture::CrowdedSlot;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 
 /// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
@@ -106,7 +106,7 @@ pub(crate) struct Fitted {
     pub(crate) day: Day,
     pub(crate) basis: Basis,
     pub(crate) network: Network,
-    pub(crate) server: ServerVersion,
+    pub(crate) server: ServerMemory,
     pub(crate) server_kind: ServerKind,
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(crate) other_bytes: Option<u64>,
@@ -606,7 +606,7 @@ fn basis(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Basis {
         .zip(patterns)
         .map(|(keys, one)| keys * one.shape.memory_bytes);
     let keys: f64 = keys.sum();
-    let tables = sources.server.memory().table_bytes(keys as u64) as f64;
+    let tables = sources.server.table_bytes(keys as u64) as f64;
     Basis {
         source: SourceKind::Requests,
         observations: log.requests,

@@ -273,7 +273,7 @@ mod tests {
             traffic_factor,
             database_limit_per_s: None,
             requests_per_s: None,
-            server: cachebench_model::server_memory::ServerMemory::Redis82,
+            server: cachebench_model::server_memory::ServerMemory::USUAL,
             node_types: Vec::new(),
             replicas_per_master: 0,
         };

@@ -93,7 +93,7 @@ impl Situation<'_> {
             fragmentation: FRAGMENTATION,
             server_bytes: fitted
                 .other_bytes
-                .unwrap_or_else(|| fitted.server.memory().without_keys_bytes(CLIENTS))
+                .unwrap_or_else(|| fitted.server.without_keys_bytes(CLIENTS))
                 as f64
                 + self.predictor.buffer_room(scenario, CLIENTS),
         }

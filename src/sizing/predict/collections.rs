@@ -113,7 +113,7 @@ impl Predictor {
                     .max(0.0)
         });
         let keys = own.contents.at_end.len() as u64;
-        let logged = own.contents.peak_bytes + self.fitted.server.memory().table_bytes(keys) as f64;
+        let logged = own.contents.peak_bytes + self.fitted.server.table_bytes(keys) as f64;
         let all = logged * used / listed.executed.as_ref()?.contents.written;
 
         (scenario.growth(listed) != KeyGrowth::PerVisitor)

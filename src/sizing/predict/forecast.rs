@@ -409,7 +409,7 @@ impl Predictor {
         if has_ttl == pattern.has_ttl() || self.fitted.server_kind == ServerKind::Memcached {
             return 0.0;
         }
-        let (server, keys) = (self.fitted.server.memory(), pattern.keys_today.max(1000.0));
+        let (server, keys) = (self.fitted.server, pattern.keys_today.max(1000.0));
         let own = |has_ttl| {
             server.key_without_value_bytes(pattern.shape.name_bytes.into(), has_ttl) as f64
         };

@@ -60,7 +60,6 @@ impl Predictor {
         let table = |keys: f64| {
             self.fitted
                 .server
-                .memory()
                 .table_bytes(u64::from((keys * higher) as u32)) as f64
         };
         room + table(all_keys) + table(with_ttl)
@@ -71,12 +70,7 @@ impl Predictor {
         if !scenario.policy.evicts_nothing() {
             return 0.0;
         }
-        let [idle, busy] = self
-            .fitted
-            .server
-            .memory()
-            .client_bytes()
-            .map(|bytes| bytes as f64);
+        let [idle, busy] = self.fitted.server.client_bytes().map(|bytes| bytes as f64);
         let each =
             scenario.factor * self.fitted.today.busier * (busy + self.fitted.basis.mean_key_bytes)
                 - idle;

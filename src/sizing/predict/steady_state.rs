@@ -175,7 +175,6 @@ impl Predictor {
         let of_node = self.fitted.other_bytes.unwrap_or_else(|| {
             self.fitted
                 .server
-                .memory()
                 .without_keys_bytes(self.fitted.clients.unwrap_or(1))
         });
         let fixed = of_node as f64 * self.fitted.masters

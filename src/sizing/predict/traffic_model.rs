@@ -10,7 +10,7 @@ use crate::model::members::{MEMBERS, Members};
 use crate::model::rows::PRECISION;
 use crate::model::{Class, Model, Pattern, Usage};
 use crate::policy::Policy;
-use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerMemory;
 
 /// A class is left out if it has less than this share of the touches of its pattern, unless its keys are a fixed set.
 const TOUCHES_MIN: f64 = 2e-5;
@@ -21,7 +21,7 @@ const STORED_TOUCHES: f64 = 10.0;
 
 /// Today's cache, as far as the sources show it.
 pub struct TodayCache {
-    pub server: ServerVersion,
+    pub server: ServerMemory,
     pub policy: Policy,
     /// The room for keys; absent without a limit.
     pub bytes: Option<u64>,

@@ -11,7 +11,7 @@ use super::key_sample::{KeySample, SampledKey};
 use super::watch::record::{Lookups, Watch};
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::policy::Policy;
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 
 /// Maximum number of patterns with a model of their own, apart from those that options name.
@@ -372,10 +372,10 @@ impl Capture {
     }
 
     /// The server whose memory per key is most similar to that of the sampled one; absent if that is unknown.
-    pub fn server(&self) -> Option<ServerVersion> {
+    pub fn server(&self) -> Option<ServerMemory> {
         match self.sample.server.split_once(' ')? {
             ("cachebench", _) => Some(ServerMemory::Embedded.into()),
-            (name, version) => Some(ServerVersion::closest(name, version)),
+            (name, version) => Some(ServerMemory::closest(name, version)),
         }
     }
 

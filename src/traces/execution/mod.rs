@@ -17,7 +17,7 @@ pub use store::Store;
 
 use crate::trace::replayed::{Commands, Coverage, Reason, Replayed};
 use crate::trace::{Exchange, Request};
-use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::server_memory::ServerMemory;
 
 /// Something that happens to a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,19 +66,10 @@ pub struct Execution {
 
 impl Execution {
     /// Creates an empty server that counts memory like `server`.
-    pub(crate) fn new(server: ServerMemory) -> Self {
-        Self::like(server.into())
-    }
-
-    /// The same for an exact version.
-    pub fn like(server: ServerVersion) -> Self {
+    pub fn new(server: ServerMemory) -> Self {
         Self {
             commands: Commands::default(),
-            store: Store::new(
-                server.memory(),
-                std::iter::once(("memory-like", server.name()))
-                    .filter(|_| server.memory().model().is_some()),
-            ),
+            store: Store::new(server, std::iter::empty()),
             keys: Keys::new(),
             words: Words::default(),
         }
@@ -180,7 +171,7 @@ mod tests {
 1700000009.0 [0 127.0.0.1:5001] "HGET" "cart" "a"
 "#;
         let mut trace = Trace::new("log", log.as_bytes(), &TraceFormat::Monitor).unwrap();
-        let (mut execution, mut lookups) = (Execution::new(ServerMemory::Redis82), Vec::new());
+        let (mut execution, mut lookups) = (Execution::new(ServerMemory::Redis88), Vec::new());
         let mut tell = |executed: &Executed<'_>| {
             for event in executed.events {
                 if let EventKind::Lookup { is_hit, .. } = event.kind {

@@ -61,8 +61,6 @@ impl Store {
         ];
         let used = directives.filter(|(name, value)| match *name {
             "maxmemory-policy" => without_accesses.contains(value),
-            // It can be more exact than `server`, which is the same for Redis 8.2 and 8.8.
-            "memory-like" => ServerMemory::named(value) == Some(server),
             _ => Directive::limits_encoding(name),
         });
         let like = server.model().map(|model| {

@@ -163,7 +163,7 @@ fn count(
         stored: StoredCounter::new(patterns, log.reactions),
         keys: Vec::new(),
     };
-    let mut execution = Execution::new(ServerMemory::Redis82);
+    let mut execution = Execution::new(ServerMemory::Redis88);
     let (trace, is_shortened) =
         for_each_command(log, shared, limit, &mut |words, request, exchange| {
             let mut exchange = *exchange;
@@ -383,7 +383,7 @@ mod tests {
         for key in "page:7 page:7 page:17 page:2 page:9 user:1 user:2 menu:1".split(' ') {
             log.send(&format!("GET {key}"));
         }
-        let server = ServerMemory::Redis82;
+        let server = ServerMemory::Redis88;
         let overhead = server.key_without_value_bytes(6, false);
         let sample = SampledSizes {
             server,

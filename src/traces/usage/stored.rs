@@ -445,7 +445,7 @@ mod tests {
         };
         let patterns = KeyNames::default().patterns();
         let mut counter = StoredCounter::new(&patterns, None);
-        Execution::new(ServerMemory::Redis82)
+        Execution::new(ServerMemory::Redis88)
             .accept(&request, &exchange, &mut |executed| counter.count(executed));
         assert_eq!(counter.stored[0].read_bytes.sum(), 100_000);
     }

@@ -146,7 +146,6 @@ fn complete(
     target::set_permissions(plan, workload, cx);
     search::keep(plan, workload, cx);
     scaling::decide(plan, workload, cx);
-    scaling::keep_floods(plan, workload);
     answer::mark_warm_ups(plan, workload, cx);
     survival::complete_groups(plan, workload);
     plan.expect = expectations::expectations(workload, plan, cx);

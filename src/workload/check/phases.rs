@@ -67,8 +67,9 @@ pub(super) fn phases(
     let build = |data: &Data<'_>| -> Vec<Phase> {
         let phases = list.iter().zip(&names);
         phases
-            .map(|((phase, beside), name)| {
-                Phase::new(name.clone(), *beside, action(phase, name, data, cx))
+            .map(|((phase, beside), name)| Phase {
+                is_flood: matches!(phase.get(), Some((syntax::Phase::Flood(_), _))),
+                ..Phase::new(name.clone(), *beside, action(phase, name, data, cx))
             })
             .collect()
     };

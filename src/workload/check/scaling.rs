@@ -2,7 +2,7 @@
 
 use crate::context::Context;
 use crate::permission::prefix_of;
-use crate::syntax::{Capacity, Phase, Target, TargetMap, Workload};
+use crate::syntax::{Capacity, Target, TargetMap, Workload};
 use cachebench_model::plan::{self, Plan, Scaling};
 
 /// Replaces the memory limit of `plan` by a scaling of its keys, if the workload asks for that and the server is external.
@@ -56,17 +56,4 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     plan.capacity = plan::Capacity::AsConfigured;
     let up_to_bytes = limit.up_to.value().0;
     plan.scaling = Some(Scaling { keys, up_to_bytes });
-}
-
-/// Marks the `flood` phases that have a name of their own.
-pub(super) fn keep_floods(plan: &mut Plan, workload: &Workload) {
-    let phases = workload.phases.value_or(Vec::new);
-    for (phase, _) in phases.iter().filter_map(|phase| phase.get()) {
-        if let Phase::Flood(flood) = phase
-            && let Some((name, _)) = flood.name.get()
-        {
-            let named = plan.phases.iter_mut().filter(|phase| phase.name == name.0);
-            named.for_each(|phase| phase.is_named_flood = true);
-        }
-    }
 }

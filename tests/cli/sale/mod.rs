@@ -129,7 +129,7 @@ fn the_small_sale_meets_the_prediction_and_an_edited_sale_is_kept() {
     fs::write(place.folder().join("plan/sale.yaml"), "# mine").unwrap();
     let planned = place.must_end(
         0,
-        "plan today.monitor --traffic 3x --growth page:*=same --pattern-names --out plan",
+        "plan today.monitor --traffic 3x --growth page:*=same --out plan",
     );
     planned.must_be(0, &["was renamed to plan/sale.old-1.yaml"]);
     assert_eq!(place.text("plan/sale.old-1.yaml"), "# mine");

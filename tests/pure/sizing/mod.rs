@@ -54,7 +54,7 @@ fn request(traffic_factor: f64) -> PlanRequest {
         traffic_factor,
         database_limit_per_s: None,
         requests_per_s: None,
-        server: ServerMemory::Redis82,
+        server: ServerMemory::Redis88,
         node_types: Vec::new(),
         replicas_per_master: 1,
     }

@@ -43,7 +43,7 @@ impl Source {
                 requests_per_s,
                 ..Given::default()
             },
-            server: ServerMemory::Redis82.into(),
+            server: ServerMemory::Redis88,
             convert: |_, _, _, _| None,
             replay: cachebench_simulator::scaled_model::misses,
             miniature: cachebench_simulator::miniature::misses_per_s,

@@ -66,7 +66,7 @@ fn plan_from_a_sixth(path: &Path, seed: u64) -> Answer {
         traffic_factor: TRAFFIC_FACTOR,
         database_limit_per_s: None,
         requests_per_s: Some(1000.0),
-        server: ServerMemory::Redis82,
+        server: ServerMemory::Redis88,
         node_types: Vec::new(),
         replicas_per_master: 1,
     };

@@ -100,7 +100,7 @@ pub(in crate::command_line) struct Arguments {
     #[arg(short = 'P', long, value_name = "N,...", value_parser = pipelines)]
     pipeline: Option<List<u64>>,
     /// Total requests per second over all connections, such as 10k/s; several are compared [default: as many as possible]
-    #[arg(long, visible_alias = "rate", value_name = "RATE,...", value_parser = rates, conflicts_with = "highest_rate")]
+    #[arg(long = "rate", visible_alias = "rps", value_name = "RATE,...", value_parser = rates, conflicts_with = "highest_rate")]
     rps: Option<List<Option<f64>>>,
     /// Size of values, such as 512 or 2kb; several are compared [default: 3; in the short mix, 100]
     #[arg(short = 'd', long = "values", alias = "value-size", value_name = "SIZE,...", value_parser = sizes)]

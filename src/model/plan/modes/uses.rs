@@ -163,10 +163,10 @@ impl Uses {
 
     fn phase(&mut self, plan: &Plan, phase: &Phase, next: Option<&Phase>) {
         #[rustfmt::skip]
-        let Phase { name, is_warm_up, lasts_until_steady, is_named_flood, beside, search, action } = phase;
+        let Phase { name, is_warm_up, lasts_until_steady, is_flood, beside, search, action } = phase;
         self.always(
             &row::TITLES,
-            (name, is_warm_up, lasts_until_steady, is_named_flood),
+            (name, is_warm_up, lasts_until_steady, is_flood),
         );
         let load = match action {
             Action::Load(load) => load,

@@ -250,7 +250,7 @@ impl TestResults {
     }
 
     /// Writes the JSON file, the plot and the page.
-    pub fn write(&self, folder: &Path, pngs: Pngs) -> Result<(), ReportError> {
+    pub fn write(&self, folder: &Path, pngs: Pngs) -> Result<Vec<PathBuf>, ReportError> {
         let mut files = vec![self.write_json(folder)?];
         let row = |test: &TestResult| {
             let change = test.change.as_ref()?;
@@ -276,6 +276,7 @@ impl TestResults {
         }
         let page = plot_files::write_page(&report, &folder.join(PAGE_FILE))?;
         files.push(page.clone());
-        Ok(finish_report(&page, &files, &|name| name == PLOT)?)
+        finish_report(&page, &files, &|name| name == PLOT)?;
+        Ok(files)
     }
 }
