@@ -10,7 +10,7 @@ use std::time::Duration;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::RunError;
-use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use cachebench_runner::ab_test::{AbProgress, Timing};
 use cachebench_stored::read;
 use cachebench_verdicts::gate::ab::{Rules, Verdict};
 use cachebench_workload as workload;
@@ -203,17 +203,10 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
         "keys: { count: 100 }\nphases:\n  - save: {}\n  - mix: { operations: get, for: 1s }\n";
     let plan = workload::parse(yaml).expect("a workload without flaws");
     let length = Duration::from_millis(2);
-    let subject = AbTest {
-        traces: &Default::default(),
-        baseline: &plan,
-        candidate: &plan,
-        variant: 0,
-        phase: 1,
-        timing: Timing {
-            slice: length,
-            pair: length,
-            warm_up: length,
-        },
+    let timing = Timing {
+        slice: length,
+        pair: length,
+        warm_up: length,
     };
     let stopped_after = |wanted: usize| {
         let interrupt = StopFlag::new();
@@ -222,11 +215,11 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
             AbProgress::Measured { pairs, .. } if pairs == wanted => interrupt.pull(),
             _ => {}
         };
-        measure(
-            &subject,
-            &Rules::default(),
-            None,
-            &mut |progress, _| observer(progress),
+        crate::common::ab_test::measure(
+            [&plan, &plan],
+            timing,
+            (&Rules::default(), None),
+            observer,
             &interrupt,
         )
     };

@@ -8,6 +8,7 @@
     reason = "shared by tests and benchmarks, which use what they need of it tell what is left out, and end by panicking"
 )]
 
+pub(crate) mod ab_test;
 pub(crate) mod command_stats;
 mod distance;
 pub(crate) mod memcached;

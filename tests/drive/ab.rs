@@ -9,9 +9,9 @@ use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Address, Endpoint, Target};
 use cachebench_model::recording::records::Outcome;
 use cachebench_runner::RunError;
-use cachebench_runner::ab_test::{AbProgress, Suite, Test, Timing, Whole, measure_suite};
+use cachebench_runner::ab_test::{AbProgress, Timing};
 use cachebench_verdicts::gate::AbResult;
-use cachebench_verdicts::gate::ab::{AbMetric, Amount, Judgement, Rules, Verdict};
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules, Verdict};
 use cachebench_workload as workload;
 use embedded_server::server::fault_injection::{Fault, Rule};
 use embedded_server::{Config, Handle, Options, Server};
@@ -70,44 +70,21 @@ fn only(metrics: &[AbMetric]) -> Rules {
 fn tested(
     [baseline, candidate]: &[Experiment; 2],
     (rules, time_limit): (&Rules, Option<Duration>),
-    after_pair: impl FnMut(usize),
+    mut after_pair: impl FnMut(usize),
 ) -> Result<AbResult, RunError> {
     common::wait::limit_blocking();
-    let suite = Suite {
-        baseline,
-        candidate,
-        traces: &Default::default(),
-        tests: &[Test {
-            variant: 0,
-            phase: baseline.first().phases.len() - 1,
-            timing: TIMING,
-            pair_factor: 1,
-            is_chosen_phase: true,
-            is_chosen_variant: true,
-        }],
-        are_phases_chosen: true,
-    };
-    let whole = Whole {
-        runner: &mut |experiment, stop| {
-            cachebench_runner::run(
-                experiment,
-                suite.traces,
-                Vec::new(),
-                &mut cachebench_runner::NoObserver,
-                stop,
-            )
-        },
-        runs: &mut Default::default(),
-        have_failed: &|_| false,
-    };
-    let after_pair = std::cell::RefCell::new(after_pair);
-    let tell = |_: &str, progress: AbProgress, _: Option<&Judgement>| {
+    let observer = |progress| {
         if let AbProgress::Measured { pairs, .. } = progress {
-            after_pair.borrow_mut()(pairs);
+            after_pair(pairs);
         }
     };
-    let mut measured = measure_suite(&suite, (rules, time_limit), &tell, whole, &StopFlag::new())?;
-    Ok(measured.tests.pop().ok_or(RunError::Interrupted)?.result)
+    common::ab_test::measure(
+        [baseline, candidate],
+        TIMING,
+        (rules, time_limit),
+        observer,
+        &StopFlag::new(),
+    )
 }
 
 fn result(plans: &[Experiment; 2], rules: &Rules) -> AbResult {

@@ -9,7 +9,7 @@ use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Address, Directive, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::Event;
-use cachebench_runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use cachebench_runner::ab_test::{AbProgress, Timing};
 use cachebench_verdicts::gate::ab::Rules;
 use cachebench_verdicts::gate::unanswered::decide;
 use cachebench_workload as workload;
@@ -310,28 +310,21 @@ fn a_killed_server_in_an_ab_test_is_reported_with_its_log() {
         own.target = server.target();
     }
     let length = Duration::from_millis(10);
-    let test = AbTest {
-        traces: &Default::default(),
-        baseline: &baseline,
-        candidate: &candidate,
-        variant: 0,
-        phase: 1,
-        timing: Timing {
-            slice: Duration::from_millis(1),
-            pair: length,
-            warm_up: length,
-        },
+    let timing = Timing {
+        slice: Duration::from_millis(1),
+        pair: length,
+        warm_up: length,
     };
     let observe = |progress: AbProgress| {
         if let AbProgress::Measured { pairs: 1, .. } = progress {
             server.kill();
         }
     };
-    let result = measure(
-        &test,
-        &Rules::default(),
-        None,
-        &mut |progress, _| observe(progress),
+    let result = crate::common::ab_test::measure(
+        [&baseline, &candidate],
+        timing,
+        (&Rules::default(), None),
+        observe,
         &StopFlag::new(),
     )
     .expect("one pair");

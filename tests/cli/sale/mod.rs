@@ -59,7 +59,7 @@ fn a_plan_comes_true_with_the_shop_and_with_its_workload() {
     assert_eq!(outcome.exit_code, Some(0));
     for part in [
         "sale.misses <= ",
-        "sale.keys2.hit_ratio >= ",
+        "sale.page.hit_ratio >= ",
         "type: hash",
         "sliding: ",
         "ttl: 6s",
@@ -68,7 +68,7 @@ fn a_plan_comes_true_with_the_shop_and_with_its_workload() {
         assert!(workload.contains(part), "{part}");
     }
     for word in ["page", "session", "cart"] {
-        assert!(!workload.contains(word), "{word}");
+        assert!(workload.contains(&format!("  {word}:")), "{word}");
     }
 }
 
