@@ -24,7 +24,7 @@ use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::reactions::SampledSizes;
 use cachebench_traces::{Traces, key_pattern};
-use cachebench_workload::{POLICY, directive, eviction};
+use cachebench_workload::{POLICY, eviction};
 
 const UNKNOWN_SIZES: &str = "The workload reads collections that it never writes, so each counts as a single value. Add a `save` phase, or a \
                              sample of the real keys with `--sizes keys.json`.";
@@ -429,7 +429,8 @@ impl Limits {
         let policies = experiment.plans().map(|plan| {
             // A server with a limit has a policy, even if the workload names none.
             let has_default = maxmemory_bytes.is_some() && !plan.is_on_memcached();
-            directive(plan, POLICY).or(has_default.then(|| eviction::policy(plan)))
+            plan.directive(POLICY)
+                .or(has_default.then(|| eviction::policy(plan)))
         });
         Self {
             maxmemory_bytes,
@@ -440,7 +441,7 @@ impl Limits {
 
 /// The value of a directive that all variants of a workload have.
 fn common_directive<'a>(experiment: &'a Experiment, name: &str) -> Option<&'a str> {
-    common(experiment.plans().map(|plan| directive(plan, name)))
+    common(experiment.plans().map(|plan| plan.directive(name)))
 }
 
 fn common<T: Copy + PartialEq>(mut values: impl Iterator<Item = Option<T>>) -> Option<T> {

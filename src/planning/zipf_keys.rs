@@ -11,7 +11,6 @@ use cachebench_simulator::miniature::{EXACT, ROUGH};
 use cachebench_simulator::variants;
 use cachebench_support::input::BadInput;
 use cachebench_traffic::KeyNames;
-use cachebench_workload::directive;
 use cachebench_workload::{Changes, Edit, Resolved, Setting};
 
 /// The options give the key space its settings.
@@ -91,7 +90,7 @@ pub fn describe<E: From<BadInput>>(
         .map(|(option, _, value)| format!("{option} {value}"))
         .collect();
     let plan = resolved.experiment.first();
-    if plan.target.is_embedded() && directive(plan, MEMORY_LIKE).is_none() {
+    if plan.target.is_embedded() && plan.directive(MEMORY_LIKE).is_none() {
         used.push(format!("--memory-like {}", ServerMemory::USUAL.name()));
     }
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));

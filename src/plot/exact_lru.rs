@@ -80,13 +80,7 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
 }
 
 fn is_lru(recording: &Recording, variant: &VariantRecord) -> bool {
-    let mut directives = variant
-        .directives
-        .iter()
-        .chain(&recording.first_plan().directives);
-    directives
-        .find(|directive| directive.name == "maxmemory-policy")
-        .is_some_and(|policy| policy.value == "allkeys-lru")
+    recording.directive(variant, "maxmemory-policy") == Some("allkeys-lru")
 }
 
 /// The rank of each key by its last access, or the highest number if no policy could have kept the key. `None` if keys have expired,

@@ -40,11 +40,7 @@ pub(super) fn directive(
     variant: &VariantRecord,
     name: &str,
 ) -> Option<String> {
-    let plan = recording.plan_of(&variant.label);
-    let mut set = variant.directives.iter().chain(&plan.directives);
-    let own = set
-        .find(|one| one.name == name)
-        .map(|one| one.value.clone());
+    let own = recording.directive(variant, name).map(str::to_owned);
     own.or_else(|| {
         recording
             .server_of(&variant.label)

@@ -177,11 +177,7 @@ impl CacheResult {
     fn of(recording: &Recording, variant: &VariantRecord) -> Self {
         let Reads { hits, misses } = variant.reads_in(counted(recording));
         let repetition = variant.repetitions.first();
-        let mut directives = variant
-            .directives
-            .iter()
-            .chain(&recording.first_plan().directives);
-        let policy = directives.find(|one| one.name == "maxmemory-policy");
+        let policy = recording.directive(variant, "maxmemory-policy");
         let miss_ratio = misses as f64 / (hits + misses) as f64;
         let range = variant
             .hit_ranges(counted(recording))
@@ -194,7 +190,7 @@ impl CacheResult {
             capacity_bytes: repetition
                 .map(|one| one.maxmemory_bytes)
                 .filter(|bytes| *bytes > 0),
-            policy: policy.map_or("noeviction", |one| &one.value).to_owned(),
+            policy: policy.unwrap_or("noeviction").to_owned(),
             misses,
             miss_ratio,
             hit_ratio_low: range.map(|range| range.low).or(exact),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{Observer, RunError, free_memory, key_memory};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::limits;
-use cachebench_model::plan::{Operation, Plan, Scaling, Ttl};
+use cachebench_model::plan::{Directive, Operation, Plan, Scaling, Ttl};
 use cachebench_model::stats::format;
 use cachebench_targets::{self as targets, RunningTarget, TargetError};
 use cachebench_traces::Traces;
@@ -31,10 +31,11 @@ pub(super) fn to_server(
         return Ok((experiment, remarks));
     }
     observer.on_step("writing keys until the server is full");
+    let compared: Vec<Directive> = experiment.compared_directives().cloned().collect();
     let changed = experiment.change_loads(|own| {
         let remark = own
             .scaling
-            .map(|scaling| scale(own, traces, scaling, interrupt));
+            .map(|scaling| scale(own, &compared, traces, scaling, interrupt));
         remarks.extend(remark.transpose()?);
         Ok::<(), TargetError>(())
     });
@@ -44,6 +45,7 @@ pub(super) fn to_server(
 
 fn scale(
     plan: &mut Plan,
+    compared: &[Directive],
     traces: &Traces,
     scaling: Scaling,
     interrupt: &StopFlag,
@@ -51,8 +53,10 @@ fn scale(
     targets::permit(plan)?;
     free_memory::check(plan, traces, interrupt)?;
     let _reservation = targets::reserve(&[&*plan], interrupt)?;
-    let mut server =
-        RunningTarget::launch(plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
+    // All variants get the size that the server has with the directives that they share.
+    let mut shared = plan.directives.clone();
+    shared.retain(|directive| !compared.contains(directive));
+    let mut server = RunningTarget::launch(plan, &plan.target, &shared, plan.seed, interrupt)?;
     free_memory::guard(plan, traces, &mut server, 1, interrupt)?;
     server
         .check_same_policy()

@@ -84,7 +84,6 @@ use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
 use cachebench_traces::key_pattern::followed::followed_patterns;
 use cachebench_traces::trace::replayed::Coverage;
-use cachebench_workload::directive;
 use counts::Counts;
 use error::KEYS_MAX;
 use key_forms::KeyForms;
@@ -355,7 +354,7 @@ fn topology_bytes(plan: &Plan, server: ServerMemory) -> u64 {
         .is_some_and(|(_, replicas)| replicas > 0);
     // The embedded server counts the backlog only if it counts like a real one.
     let has_replicas = has_replicas && server != ServerMemory::Embedded;
-    let written = directive(plan, "repl-backlog-size");
+    let written = plan.directive("repl-backlog-size");
     let usual_mib = if server.name().starts_with("valkey") && target.is_spawned() {
         10
     } else {

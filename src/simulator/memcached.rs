@@ -11,7 +11,7 @@ use cachebench_model::plan::memcached_options::{
     PAGE_BYTES, chunk_sizes, closest_pages, is_extended, item_overhead_bytes,
 };
 use cachebench_support::lists::applying;
-use cachebench_workload::{self as workload, directive};
+use cachebench_workload::{self as workload};
 
 /// The extended options that are followed, with their defaults: the share and the age of HOT, and of WARM.
 const LIMITS: [[(&str, f64); 2]; 2] = [
@@ -65,13 +65,13 @@ pub(super) fn header_bytes(plan: &Plan, size: CacheSize) -> Option<u64> {
 }
 
 fn is_on(plan: &Plan, name: &str) -> bool {
-    matches!(directive(plan, name), Some("yes" | "true" | "on"))
+    matches!(plan.directive(name), Some("yes" | "true" | "on"))
 }
 
 impl Slabs {
     /// The size in `setting` is that for this `share` of the keys.
     pub(super) fn of(plan: &Plan, setting: CacheSetting, share: f64) -> Option<Box<Self>> {
-        let option = |name: &str| directive(plan, name);
+        let option = |name: &str| plan.directive(name);
         let number = |(name, default): (&str, f64)| {
             option(name)
                 .and_then(|text| text.parse().ok())
@@ -182,7 +182,7 @@ impl Slabs {
     pub(super) fn unmodelled(&self, plan: &Plan, counts: Counts) -> Vec<String> {
         let was_full = counts.evicted + counts.rejected > 0;
         let classes = self.classes.iter().filter(|one| one.pages > 0);
-        let moves_pages = directive(plan, AUTOMOVE) != Some("0")
+        let moves_pages = plan.directive(AUTOMOVE) != Some("0")
             && classes.clone().count() > 1
             && classes.clone().any(|one| one.pages > 2);
         let parts = [

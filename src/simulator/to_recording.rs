@@ -30,7 +30,7 @@ use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
 use cachebench_verdicts::gate::expectations;
 use cachebench_workload::eviction::asks_for_memory;
-use cachebench_workload::{directive, warnings_without_server};
+use cachebench_workload::warnings_without_server;
 
 /// Creates the recording of `full`, of which the caches have got the requests of `simulated`. `phases` holds for each phase the counts
 /// of all caches at its end.
@@ -172,7 +172,7 @@ fn configuration(
     if let (Some(server), _) = bytes_of(settings) {
         let like = experiment
             .plans()
-            .filter_map(|plan| directive(plan, MEMORY_LIKE));
+            .filter_map(|plan| plan.directive(MEMORY_LIKE));
         let embedded = ServerMemory::Embedded.name();
         let names: BTreeSet<&str> = like
             .map(|name| if name == "none" { embedded } else { name })
@@ -266,7 +266,7 @@ fn rejected(experiment: &Experiment, phases: &[Vec<Counts>]) -> Option<String> {
     let is_unnamed = experiment
         .plans()
         .zip(last)
-        .any(|(plan, counts)| counts.rejected > 0 && directive(plan, "maxmemory-policy").is_none());
+        .any(|(plan, counts)| counts.rejected > 0 && plan.directive("maxmemory-policy").is_none());
     let text = "writes failed because a full cache without an eviction policy accepts none, like a server with its default \
                 settings; choose a policy, as in --policy allkeys-lru";
     (is_unnamed && !experiment.first().is_on_memcached()).then(|| text.to_owned())

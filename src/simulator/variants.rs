@@ -24,7 +24,7 @@ use cachebench_model::stats::format;
 use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::eviction::asks_for_memory;
-use cachebench_workload::{POLICY, directive, nominal_rate};
+use cachebench_workload::{POLICY, nominal_rate};
 
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
@@ -114,7 +114,10 @@ fn combine(
                 .directives
                 .retain(|directive| !is_replaced(directive));
             let written = of_plan(&kept.plan, server)?;
-            let own = directive(&kept.plan, POLICY).map_or(implied, |_| written.policy);
+            let own = kept
+                .plan
+                .directive(POLICY)
+                .map_or(implied, |_| written.policy);
             let size =
                 size.map(|size| self::size(capacity(size), server_of(&kept.plan, size.server())));
             if let Some(size) = size {
@@ -256,7 +259,7 @@ pub fn of_plan(plan: &Plan, server: Option<ServerMemory>) -> Result<CacheSetting
 
 /// The directives that tune the eviction policy of a variant.
 pub fn parameters(plan: &Plan) -> PolicyParameters {
-    let directive = |name: &str| directive(plan, name);
+    let directive = |name: &str| plan.directive(name);
     PolicyParameters {
         samples: number(directive("maxmemory-samples"), 5),
         lfu_log_factor: number(directive("lfu-log-factor"), 10),
@@ -267,13 +270,13 @@ pub fn parameters(plan: &Plan) -> PolicyParameters {
 
 /// Returns the server whose memory counts in a variant: that of its directive `memory-like`, or else `server`.
 pub fn server_of(plan: &Plan, server: Option<ServerMemory>) -> Option<ServerMemory> {
-    let like = directive(plan, MEMORY_LIKE);
+    let like = plan.directive(MEMORY_LIKE);
     like.and_then(ServerMemory::named).or(server)
 }
 
 /// Returns the expire cycle of a variant's cache, if it stands for a server. `share` is the share of the keys that are simulated.
 pub(super) fn expire_cycle(plan: &Plan, setting: CacheSetting, share: f64) -> Option<Cycle> {
-    let directive = |name: &str| directive(plan, name);
+    let directive = |name: &str| plan.directive(name);
     let is_server = setting.policy.is_of_redis() || setting.size.server().is_some();
     // Without a limit, the memory of expired keys is missed by no other key.
     (is_server && !memcached::is_memcached(plan, setting) && setting.size != CacheSize::Unlimited)

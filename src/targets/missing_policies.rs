@@ -32,10 +32,10 @@ pub fn missing_policies(experiment: &Experiment) -> Vec<String> {
     let mut unusual = BTreeSet::new();
     for own in experiment.plans() {
         if let Target::Spawn { program } | Target::SpawnCluster { program, .. } = &own.target {
-            let policies = own.directives.iter().filter(|directive| {
-                directive.name == POLICY && !is_common_policy(&directive.value)
-            });
-            unusual.extend(policies.map(|policy| (program, &policy.value)));
+            let policy = own
+                .directive(POLICY)
+                .filter(|policy| !is_common_policy(policy));
+            unusual.extend(policy.map(|policy| (program, policy)));
         }
     }
     let warnings = unusual.into_iter().filter_map(|(program, policy)| {

@@ -4,7 +4,7 @@ use cachebench_model::plan::{Action, Plan};
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::stats::format;
 use cachebench_model::{Family, PolicyKind};
-use cachebench_workload::{directive, has_times};
+use cachebench_workload::has_times;
 
 /// Few servers get more requests per second than this, whereas the rate that is assumed for a large cache can be far higher.
 const SERVER_RATE: f64 = 200e3;
@@ -25,7 +25,7 @@ pub fn effects(plan: &Plan, repetition: &Repetition, rate: f64) -> Vec<String> {
     if plan.has_given_rate() || requests_s == 0.0 {
         return Vec::new();
     }
-    let policy = directive(plan, "maxmemory-policy").unwrap_or_default();
+    let policy = plan.directive("maxmemory-policy").unwrap_or_default();
     let counts_uses = PolicyKind::of(policy).family == Family::Lfu && last.evicted_keys > 0;
     let decay = if decays(plan, requests_s) {
         Some("decayed")
@@ -60,7 +60,7 @@ pub fn effects(plan: &Plan, repetition: &Repetition, rate: f64) -> Vec<String> {
 
 /// Whether LFU counters decay because the requests take `requests_s` seconds. The virtual clock starts at a full minute.
 fn decays(plan: &Plan, requests_s: f64) -> bool {
-    let period = directive(plan, "lfu-decay-time");
+    let period = plan.directive("lfu-decay-time");
     let period_min: u64 = period.and_then(|text| text.parse().ok()).unwrap_or(1);
     let pauses = plan.phases.iter().map(|phase| match phase.action {
         Action::Pause(length) => length.as_secs_f64(),

@@ -423,9 +423,7 @@ fn scaled_capacity(plan: &Plan) -> String {
 /// The eviction policies of a workload that limits the memory of its server.
 fn policy(experiment: &Experiment) -> Option<String> {
     let plan = experiment.plans().find(|plan| warnings::is_limited(plan))?;
-    let policies = experiment
-        .plans()
-        .map(|plan| crate::directive(plan, POLICY));
+    let policies = experiment.plans().map(|plan| plan.directive(POLICY));
     let chosen = distinct(policies.flatten());
     Some(match plan.target {
         _ if !chosen.is_empty() => chosen.join(", "),

@@ -7,15 +7,9 @@ use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::server_memory::ServerMemory;
 
-pub fn directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
-    let mut all = plan.directives.iter();
-    all.find(|directive| directive.name == name)
-        .map(|directive| directive.value.as_str())
-}
-
 /// The policy that the workload names, or else the default of its server.
 pub fn policy(plan: &Plan) -> &str {
-    directive(plan, POLICY).unwrap_or(if plan.is_on_memcached() {
+    plan.directive(POLICY).unwrap_or(if plan.is_on_memcached() {
         "lru"
     } else {
         NO_EVICTION
@@ -51,9 +45,10 @@ fn bytes_per_server(plan: &Plan) -> Result<Option<u64>, String> {
             |pages| Ok(PAGE_BYTES.saturating_mul(pages)),
         )
     };
-    let bytes = directive(plan, "maxmemory")
+    let bytes = plan
+        .directive("maxmemory")
         .map(quantity::bytes)
-        .or_else(|| directive(plan, "memory-limit").map(of_memcached));
+        .or_else(|| plan.directive("memory-limit").map(of_memcached));
     Ok(bytes.transpose()?.filter(|bytes| *bytes > 0))
 }
 

@@ -66,7 +66,6 @@ pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, known_length, outline};
 pub use edits::{overridden, precedence::set_for};
-pub use eviction::directive;
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
 pub use resolved::Resolved;

@@ -96,7 +96,7 @@ pub fn unmet(
         let mut values = BTreeSet::new();
         for variant in &experiment.variants {
             let own = &variant.plan;
-            let written = |name: &str| crate::eviction::directive(own, name);
+            let written = |name: &str| own.directive(name);
             let has_defaults = !own.target.is_external() && written("include").is_none();
             let value = written(needed.name)
                 .map(str::to_owned)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::eviction::{self, directive};
+use super::eviction::{self};
 use super::{commands, ttl};
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::Expectation;
@@ -88,7 +88,7 @@ fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
 
 /// The RDB file that the server loads at its start, if that exists.
 pub fn snapshot(plan: &Plan) -> Option<PathBuf> {
-    let [folder, file] = ["dir", "dbfilename"].map(|name| directive(plan, name));
+    let [folder, file] = ["dir", "dbfilename"].map(|name| plan.directive(name));
     folder.or(file)?;
     Some(Path::new(folder.unwrap_or(".")).join(file.unwrap_or("dump.rdb")))
 }

@@ -76,7 +76,7 @@ fn renewed(baseline: &Experiment, current: &Experiment, is_changed: bool) -> Exp
             .later_labels
             .get(&variant.label)
             .unwrap_or(&variant.label);
-        let current = current.plan(current.index_of(label).unwrap_or(0));
+        let current = &current.variant(label).plan;
         let own = &mut variant.plan;
         same_templates::renew(own, current);
         own.capacity_tolerance = own.capacity_tolerance.max(current.capacity_tolerance);

@@ -368,7 +368,7 @@ fn checked(experiment: Experiment, trace: &TraceArgs) -> anyhow::Result<Experime
         .map_err(BadInput)?;
     if let Some(policy) = experiment
         .plans()
-        .filter_map(|plan| workload::directive(plan, workload::POLICY))
+        .filter_map(|plan| plan.directive(workload::POLICY))
         .find(|name| !POLICIES.contains(name) && cachebench_simulator::Policy::named(name).is_ok())
     {
         return Err(BadInput(format!("no server has the eviction policy `{policy}`; use `cachebench simulate`, or choose one such as allkeys-lru")).into());

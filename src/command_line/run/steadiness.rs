@@ -11,7 +11,7 @@ use cachebench_planning::steady::{Cache, Caches};
 use cachebench_simulator::{CacheSetting, Policy, variants};
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{phases, select};
-use cachebench_workload::{POLICY, directive};
+use cachebench_workload::POLICY;
 
 /// Returns `None` unless the answer is a hit ratio or a memory figure of traffic that may have a steady state.
 fn answered(recording: &Recording) -> Option<Answered> {
@@ -90,7 +90,7 @@ fn measured_cache<'a>(
     };
     let server = variants::server_of(plan, Some(usual));
     let mut setting = variants::of_plan(plan, server).ok()?;
-    if let (None, Some(policy)) = (directive(plan, POLICY), shown.configuration.get(POLICY)) {
+    if let (None, Some(policy)) = (plan.directive(POLICY), shown.configuration.get(POLICY)) {
         setting.policy = Policy::named(policy).ok()?;
     }
     let bytes = record.repetitions.first()?.maxmemory_bytes;

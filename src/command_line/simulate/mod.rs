@@ -827,10 +827,9 @@ impl Arguments {
         experiment: &Experiment,
         settings: &[CacheSetting],
     ) -> Option<Warning> {
-        let mut directives = experiment.plans().flat_map(|plan| &plan.directives);
         let is_of_target = !self.options.has(Setting::MemoryLike)
             && has_bytes(settings)
-            && !directives.any(|directive| directive.name == MEMORY_LIKE);
+            && experiment.first().directive(MEMORY_LIKE).is_none();
         is_of_target.then(|| {
             server_of(&experiment.first().target)
                 .1

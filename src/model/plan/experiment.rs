@@ -180,6 +180,11 @@ impl Experiment {
             .position(|variant| variant.label == label)
     }
 
+    /// The variant with this label. Results that were put side by side have labels of their own, and get the first variant.
+    pub fn variant(&self, label: &str) -> &Variant {
+        &self.variants[self.index_of(label).unwrap_or(0)]
+    }
+
     pub fn plans(&self) -> impl Iterator<Item = &Plan> + Clone {
         self.variants.iter().map(|variant| &variant.plan)
     }
@@ -208,13 +213,12 @@ impl Experiment {
 
     /// Splits the variants into groups that send the same requests to the same kind of server.
     pub fn by_load(&self) -> Vec<Self> {
-        let with_load = |load: String| {
+        let with_load = |leader: usize| {
             let mut variants = self.variants.clone();
-            variants.retain(|variant| variant.load_label() == load);
+            variants.retain(|variant| variant.load_label() == self.variants[leader].load_label());
             Self::new(variants)
         };
-        let loads = distinct(self.variants.iter().map(Variant::load_label));
-        loads.into_iter().map(with_load).collect()
+        self.load_leaders().into_iter().map(with_load).collect()
     }
 
     /// The index of the first variant of each load.

@@ -116,6 +116,15 @@ impl Plan {
         (0..=phase).rfind(starts).unwrap_or(0)..(phase + 1..end).find(starts).unwrap_or(end)
     }
 
+    /// The value of the server directive `name`.
+    pub fn directive(&self, name: &str) -> Option<&str> {
+        let directive = self
+            .directives
+            .iter()
+            .find(|directive| directive.name == name)?;
+        Some(&directive.value)
+    }
+
     pub fn has_given_rate(&self) -> bool {
         self.rate_source != RateSource::Assumed
     }

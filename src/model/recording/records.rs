@@ -293,10 +293,19 @@ impl Recording {
         self.experiment.first()
     }
 
+    /// The value that the workload gives the directive `name` in a variant.
+    pub fn directive<'a>(&'a self, variant: &'a VariantRecord, name: &str) -> Option<&'a str> {
+        let own = variant
+            .directives
+            .iter()
+            .find(|directive| directive.name == name);
+        own.map(|own| own.value.as_str())
+            .or(self.plan_of(&variant.label).directive(name))
+    }
+
     /// The plan of the variant with this label.
     pub fn plan_of(&self, label: &str) -> &Plan {
-        self.experiment
-            .plan(self.experiment.index_of(label).unwrap_or(0))
+        &self.experiment.variant(label).plan
     }
 
     /// The repetitions of all variants.

@@ -11,7 +11,7 @@ use super::{AbTest, Timing, preparation};
 use crate::{RunError, StopFlag, free_memory};
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::modes::Mode;
-use cachebench_model::plan::{Directive, Load, Phase, Plan};
+use cachebench_model::plan::{Load, Phase, Plan};
 use cachebench_model::recording::records::Outcome;
 use cachebench_targets::{self as targets};
 use cachebench_traces::Traces;
@@ -387,11 +387,10 @@ fn with_names_of(experiment: &Experiment, others: &Experiment) -> Experiment {
 
 /// All instances of a server would append to the same files, and each launch would begin with the keys of those before.
 fn refuse_shared_files(plan: &Plan) -> Result<(), String> {
-    let value = |name: &str| plan.directives.iter().rfind(|one| one.name == name);
-    let appends = value("appendonly").is_some_and(|one| one.value == "yes");
+    let appends = plan.directive("appendonly") == Some("yes");
     // A spawned server has a working directory of its own.
-    let is_shared = |dir: &Directive| plan.target.is_embedded() || dir.value.starts_with('/');
-    if appends && !plan.target.is_external() && value("dir").is_some_and(is_shared) {
+    let is_shared = |dir: &str| plan.target.is_embedded() || dir.starts_with('/');
+    if appends && !plan.target.is_external() && plan.directive("dir").is_some_and(is_shared) {
         let why = "the servers of an A/B test would share the append-only file in `dir`; remove `dir`, and each gets a temporary folder";
         return Err(why.to_owned());
     }

@@ -31,7 +31,7 @@ pub struct Whole<'a, 'r> {
 fn needs_its_time(plan: &Plan) -> bool {
     let may_lose_keys = plan.capacity != Capacity::AsConfigured
         || plan.target.is_external()
-        || plan.directives.iter().any(|one| one.name == "maxmemory")
+        || plan.directive("maxmemory").is_some()
         || plan.key_traffic.is_some()
         || plan.loads().any(|load| load.ttl != Ttl::None);
     !plan.expect.is_empty()

@@ -21,22 +21,17 @@ impl Run<'_> {
         let mut tried = BTreeSet::new();
         for variant in 1..self.variants.len() {
             self.select(variant);
-            let own = self.plan.directives.clone();
             let target = self.plan.cache_target();
-            let Some(policy) = own
-                .iter()
-                .rfind(|directive| directive.name == POLICY)
-                .map(|directive| directive.value.clone())
-            else {
+            let Some(policy) = self.plan.directive(POLICY) else {
                 continue;
             };
             if target.is_embedded()
-                || is_common_policy(&policy)
-                || !tried.insert((target.name(), policy.clone()))
+                || is_common_policy(policy)
+                || !tried.insert((target.name(), policy))
             {
                 continue;
             }
-            match self.launch(&target, own, 0) {
+            match self.launch(&target, self.plan.directives.clone(), 0) {
                 Err(RunEnd::Failed(RunError::Target(why))) if why.contains(POLICY) => {
                     let why = format!(
                         "the server does not take the policy `{policy}`, so no variant was run; leave it out, or try --target embedded. {why}"
@@ -84,9 +79,8 @@ impl Run<'_> {
 
     /// Warns if the server rejected writes because of an eviction policy that the workload did not choose.
     pub(super) fn look_at_policy(&mut self, state: &RepetitionState) {
-        let own = &self.plan.directives;
         let mut phases = state.repetition.phases.iter();
-        if own.iter().any(|one| one.name == POLICY)
+        if self.plan.directive(POLICY).is_some()
             || self.plan.is_on_memcached()
             || !phases.any(|one| one.errors.contains_key("OOM"))
         {

@@ -54,7 +54,6 @@ impl Measured<'_> {
 
 /// Names an input of `plan` that can change without a trace in its recording.
 pub fn outside_input(plan: &Plan) -> Option<&'static str> {
-    let mut directives = plan.directives.iter();
     let database = plan
         .application
         .as_ref()
@@ -63,7 +62,7 @@ pub fn outside_input(plan: &Plan) -> Option<&'static str> {
         Some("a PostgreSQL server")
     } else if is_script(eviction::policy(plan)) {
         Some("a policy in Lua")
-    } else if directives.any(|directive| ["dir", "dbfilename"].contains(&directive.name.as_str())) {
+    } else if cachebench_workload::snapshot(plan).is_some() {
         Some("the files of a server")
     } else {
         None

@@ -7,7 +7,7 @@ use super::comparable::{self, Aspect, Difference, difference, matching_variants}
 use super::exact::SAMPLE;
 use super::{AbResult, changes};
 use cachebench_model::plan::{Capacity, Directive, Plan};
-use cachebench_model::recording::records::{Recording, Server, VariantRecord};
+use cachebench_model::recording::records::{Recording, Server};
 use cachebench_support::lists::distinct;
 
 const MAXMEMORY: &str = "maxmemory";
@@ -20,19 +20,17 @@ pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Differe
     let mut found = Vec::new();
     for (first, other) in matching_variants(baseline, candidate) {
         let [before, now] = [(baseline, first), (candidate, other)].map(|(one, index)| {
-            let variant = one.variants.get(index);
-            let setup = one.setup_of(index);
+            let variant = &one.variants[index];
             let mut all = directives(
-                &setup.server,
-                setup.first_plan(),
-                variant.map_or(&[], |one| &one.directives),
+                one.server_of(&variant.label),
+                one.plan_of(&variant.label),
+                &variant.directives,
             );
+            let first = variant.repetitions.first();
             all.extend(
-                variant
-                    .and_then(limit)
-                    .map(|bytes| (MAXMEMORY.to_owned(), bytes)),
+                first.map(|first| (MAXMEMORY.to_owned(), first.maxmemory_bytes.to_string())),
             );
-            let share = variant.and_then(|one| one.repetitions.first()?.key_share);
+            let share = first.and_then(|first| first.key_share);
             all.extend(share.map(|share| (SAMPLE.to_owned(), format!("{}%", 100.0 * share))));
             all
         });
@@ -108,7 +106,7 @@ pub fn of_contest(
         (&contest.candidate, candidate),
     ];
     let [before, now] = sides.map(|(server, experiment)| {
-        let variant = &experiment.variants[experiment.index_of(&contest.variant).unwrap_or(0)];
+        let variant = experiment.variant(&contest.variant);
         directives(server, &variant.plan, &variant.directives)
     });
     let mut found = differing(&before, &now);
@@ -126,10 +124,6 @@ fn changed_variables<'a>(before: &'a Plan, now: &'a Plan) -> impl Iterator<Item 
             ["(one value)", "(another value)"],
         )
     })
-}
-
-fn limit(variant: &VariantRecord) -> Option<String> {
-    Some(variant.repetitions.first()?.maxmemory_bytes.to_string())
 }
 
 /// The directives of a variant. The server has reported some of them, but only for the first variant.

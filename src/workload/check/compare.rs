@@ -76,8 +76,7 @@ pub(super) fn set_directives(plan: &mut Plan, workload: &Workload, cx: &Context<
 
 /// Reports a workload that sets `maxmemory` both with `capacity` and as a directive.
 pub(super) fn check_conflicts(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
-    let mut directives = plan.directives.iter();
-    if plan.capacity != Capacity::AsConfigured && directives.any(|own| own.name == MAXMEMORY) {
+    if plan.capacity != Capacity::AsConfigured && plan.directive(MAXMEMORY).is_some() {
         let other = span_of(MAXMEMORY, workload).map_or("target", |_| "compare");
         let message = format!(
             "`capacity` and the `maxmemory` in `{other}` both set the memory limit; remove `capacity`, or remove `maxmemory` from \

@@ -95,8 +95,7 @@ fn convert_directives(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) ->
                 false
             }
         });
-    let mut all = plan.directives.iter();
-    if plan.capacity != Capacity::AsConfigured && all.any(|one| one.name == "memory-limit") {
+    if plan.capacity != Capacity::AsConfigured && plan.directive("memory-limit").is_some() {
         problems.insert(
             "`capacity` and `memory-limit` both set the memory of memcached; remove one of them"
                 .to_owned(),

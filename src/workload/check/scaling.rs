@@ -46,7 +46,8 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         workload.target.get(),
         Some((Target::Map(TargetMap::Endpoint(_)), _))
     ) {
-        for plan::Directive { name, .. } in plan.directives.drain(..) {
+        let is_common = |own: &mut plan::Directive| !cx.compared.has(&own.name);
+        for plan::Directive { name, .. } in plan.directives.extract_if(.., is_common) {
             cx.refuse_given(
                 &name,
                 "with `scale` a running server keeps its configuration; remove it",

@@ -383,9 +383,7 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
             (Ok(Some(message)) | Err(message), ..) => cx.ignore_in_target(&directive.name, message),
         }
     }
-    let all = || plan.directives.iter();
-    let appends = all().any(|one| one.name == "appendonly" && one.value == "yes");
-    if appends && !all().any(|one| one.name == "dir") {
+    if plan.directive("appendonly") == Some("yes") && plan.directive("dir").is_none() {
         cx.warn(
             "the append-only file is written to a temporary folder, whose disk decides the speed; to measure another disk, write \
              target: { embedded: { appendonly: yes, dir: data } }. The next run then loads what this one has written",

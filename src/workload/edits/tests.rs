@@ -161,7 +161,7 @@ fn a_compared_target_gets_the_directives_of_the_command_line() {
     );
     let plan = plan(&text, &[(Setting::MemoryLike, "valkey-9.1")]);
     for own in plan.plans() {
-        assert_eq!(crate::directive(own, "memory-like"), Some("valkey-9.1"));
+        assert_eq!(own.directive("memory-like"), Some("valkey-9.1"));
     }
 }
 
@@ -280,10 +280,7 @@ fn the_masters_of_a_cluster_divide_its_capacity() {
         &format!("target: {{ embedded: {{ maxmemory: 4mb }} }}\n{MIX}"),
         &[(Setting::Masters, "3;6"), (Setting::Capacity, "6mb")],
     );
-    let limits: Vec<_> = plan
-        .plans()
-        .map(|own| crate::directive(own, "maxmemory"))
-        .collect();
+    let limits: Vec<_> = plan.plans().map(|own| own.directive("maxmemory")).collect();
     assert_eq!(limits, [Some("2097152"), Some("1048576")]);
 }
 

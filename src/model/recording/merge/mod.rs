@@ -312,9 +312,7 @@ pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Dam
     }
     let are_parts = have_common_run(whole, other);
     for (mine, theirs) in whole.variants.iter_mut().zip(variants) {
-        let plan = whole
-            .experiment
-            .plan(whole.experiment.index_of(&mine.label).unwrap_or(0));
+        let plan = &whole.experiment.variant(&mine.label).plan;
         for (index, theirs) in theirs.repetitions.iter().enumerate() {
             match mine.repetitions.get_mut(index) {
                 None => mine.repetitions.push(theirs.clone()),

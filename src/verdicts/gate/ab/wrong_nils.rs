@@ -153,10 +153,7 @@ fn keeps_keys(plan: &Plan, phase: usize, age_s: f64) -> bool {
         && plan.key_traffic.is_none()
         && plan.existing_keys.is_none()
         && plan.clean_up == CleanUp::Always
-        && !plan
-            .directives
-            .iter()
-            .any(|directive| directive.name == "dbfilename")
+        && plan.directive("dbfilename").is_none()
         && loads(plan, 0..plan.together_with(phase).end).all(is_plain)
 }
 
