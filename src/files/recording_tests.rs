@@ -116,7 +116,7 @@ fn files_that_are_no_recordings_are_rejected() {
 #[test]
 fn a_recording_with_a_newer_schema_is_rejected_with_the_required_version() {
     let error = refuse(
-        r#"{"schema": "cachebench.recording/3", "cachebench": "9.8.7", "cells": "of another kind"}"#,
+        r#"{"schema": "cachebench.recording/99", "cachebench": "9.8.7", "cells": "of another kind"}"#,
     );
     assert!(matches!(error, ReadError::Newer { .. }));
     assert!(
@@ -128,9 +128,10 @@ fn a_recording_with_a_newer_schema_is_rejected_with_the_required_version() {
 #[test]
 fn unknown_fields_are_named_in_a_warning() {
     let old = fs::read_to_string("../../tests/fixtures/schema_1.json").unwrap();
-    for text in [old, text(&fixture::zipf_read())] {
+    let new = text(&fixture::zipf_read());
+    for (text, plan) in [(old, "/plan"), (new, "/plan/cells/0/plan")] {
         let mut json: Value = serde_json::from_str(&text).unwrap();
-        json["plan"]["colour"] = "red".into();
+        json.pointer_mut(plan).unwrap()["colour"] = "red".into();
         json["cells"][0]["repetitions"][0]["phases"][0]["weight"] = 7.into();
         let recording = parse(json.to_string().as_bytes(), Path::new("")).unwrap();
         let warning = recording.warning_sentences().pop().unwrap();
@@ -139,6 +140,22 @@ fn unknown_fields_are_named_in_a_warning() {
             "{warning}"
         );
     }
+}
+
+#[test]
+fn each_variant_of_version_2_gets_its_own_plan() {
+    let mut json = serde_json::to_value(fixture::zipf_read()).unwrap();
+    json["schema"] = json!("cachebench.recording/2");
+    let directive = |name: &str, value: &str| json!({ "name": name, "value": value });
+    json["plan"]["directives"] = json!([directive("hz", "10"), directive("timeout", "3")]);
+    json["plan"]["cells"] = json!([
+        { "label": "hz 50", "directives": [directive("hz", "50")] },
+        { "label": "run", "directives": [] },
+    ]);
+    let experiment = parse_json(&json).experiment;
+    let values = |name| [0, 1].map(|variant| experiment.plan(variant).directive(name));
+    assert_eq!(values("hz"), [Some("50"), Some("10")]);
+    assert_eq!(values("timeout"), [Some("3"), Some("3")]);
 }
 
 fn first_release() -> Value {

@@ -297,7 +297,8 @@ mod tests {
         for (name, version, expected) in [
             ("redis", "7.0.15", ServerMemory::Redis70),
             ("redis", "7.2.4", ServerMemory::Redis74),
-            ("redis", "8.6.0", ServerMemory::Redis82),
+            ("redis", "8.2.1", ServerMemory::Redis82),
+            ("redis", "8.6.0", ServerMemory::Redis88),
             ("valkey", "8.0.1", ServerMemory::Redis74),
             ("valkey", "9.1.0", ServerMemory::Valkey91),
             ("", "", ServerMemory::Redis74),

@@ -147,17 +147,12 @@ pub fn run_part(
         (Err(RunEnd::Failed(error)), _) => return Err(error),
         _ => return Err(RunError::Interrupted),
     };
-    let outcome = match outcome {
-        Ok(()) => Outcome::Complete,
-        Err(RunEnd::Interrupted) => Outcome::Interrupted,
-        Err(RunEnd::Failed(error)) => Outcome::Failed(error.to_string()),
-    };
     let mut recording = Recording {
         schema: SCHEMA.to_owned(),
         cachebench: env!("CARGO_PKG_VERSION").to_owned(),
         started_at,
         command,
-        outcome,
+        outcome: recorded_outcome(outcome),
         experiment: experiment.clone(),
         server,
         machine: host::machine(),
@@ -172,6 +167,14 @@ pub fn run_part(
     recording.sum_up_warnings();
     shown_errors::hide_in_timelines(&mut recording);
     Ok(recording.masked())
+}
+
+fn recorded_outcome(ending: Result<(), RunEnd>) -> Outcome {
+    match ending {
+        Ok(()) => Outcome::Complete,
+        Err(RunEnd::Interrupted) => Outcome::Interrupted,
+        Err(RunEnd::Failed(error)) => Outcome::Failed(error.to_string()),
+    }
 }
 
 /// Tells the observer what the permission `flush` will delete on each target, and returns these

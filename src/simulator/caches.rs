@@ -105,28 +105,18 @@ pub(super) fn caches(
         caches.push(Simulated::Optimal(indices, optimal));
     }
     caches.extend(all.into_iter().filter_map(|index| {
-        let setting = settings[index];
-        let cache = of_variant(
-            experiment.plan(index),
-            setting,
-            sampling.share * key_share(plan),
-        )?
-        .with_spaces(spaces);
-        let cache = if executes {
-            cache.executing(plan.loads().all(is_table_with_sizes))
-        } else {
-            cache
-        };
-        let cache = if has_late_writes {
-            cache.with_late_writes()
-        } else {
-            cache
-        };
-        let cache = if plan.survival.probe {
-            cache.with_accesses(plan.keys.count)
-        } else {
-            cache
-        };
+        let share = sampling.share * key_share(plan);
+        let cache = of_variant(experiment.plan(index), settings[index], share)?;
+        let mut cache = cache.with_spaces(spaces);
+        if executes {
+            cache = cache.executing(plan.loads().all(is_table_with_sizes));
+        }
+        if has_late_writes {
+            cache = cache.with_late_writes();
+        }
+        if plan.survival.probe {
+            cache = cache.with_accesses(plan.keys.count);
+        }
         let fates = plan
             .follows_fates()
             .then(|| KeyFates::new(plan, Sight::Reported, patterns.to_vec()));

@@ -45,7 +45,7 @@ pub fn for_each_command_use(
 ) -> Result<LogFindings, String> {
     let mut execution = Execution::new(server);
     let mut reader = Reader {
-        server: server,
+        server,
         patterns,
         numbers: Default::default(),
         touches,

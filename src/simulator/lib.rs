@@ -206,15 +206,10 @@ fn run(
         sampling.share,
         &phases,
         &mut caches,
-        look,
+        &look,
     );
-    recording.warn(
-        processed
-            .sizes
-            .warning()
-            .into_iter()
-            .chain(processed.warnings),
-    );
+    recording.warn(processed.sizes.warning());
+    recording.warn(processed.warnings);
     recording.warn(unmodelled::warnings(experiment, settings, &phases, &caches));
     let clocks = unmodelled::coarse_lru_clocks(experiment, settings, &caches);
     recording.warnings.extend(clocks);

@@ -397,7 +397,7 @@ fn with_caches(
         let mut variant = written.variants[*index].clone();
         variant.label = place.to_string();
         for directive in directives(*setting) {
-            variant.set_directive(directive);
+            variant.set_directive(&directive);
         }
         variant.plan.take_load(warmed);
         assume_rate(&mut variant.plan, setting.size);

@@ -41,7 +41,7 @@ pub(super) fn recording(
     share: f64,
     phases: &[Vec<Counts>],
     caches: &mut [Simulated],
-    look: Look,
+    look: &Look,
 ) -> Recording {
     let remarks = look.warnings();
     let mut experiment = full.clone();

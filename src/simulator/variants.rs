@@ -133,7 +133,7 @@ fn combine(
                 let mut variant = kept.clone();
                 for new in directives(setting) {
                     if kept.directives.iter().all(|own| own.name != new.name) {
-                        variant.set_directive(new);
+                        variant.set_directive(&new);
                     }
                 }
                 let is_known = |(other, known): &(CacheSetting, Variant)| {

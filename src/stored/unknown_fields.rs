@@ -27,6 +27,8 @@ impl UnknownFields {
         // With one type of callback, the code that reads a repetition is compiled only once.
         let note: &mut dyn FnMut(Path<'_>) = &mut |path| {
             let name = format!("{prefix}{}", without_indices(&path));
+            // Each variant has a copy of the plan, and older files have only the one at the top.
+            let name = name.replacen("plan.cells.plan.", "plan.", 1);
             if self.0.len() < NAMES_MAX && !OF_PROVENANCE.contains(&name.as_str()) {
                 self.0
                     .insert(name.chars().take(NAME_CHARACTERS_MAX).collect());

@@ -166,7 +166,7 @@ mod tests {
             )
             .collect();
         let metric = Metric::of(
-            &zipf_read().first_plan(),
+            zipf_read().first_plan(),
             Scope::ALL.metric(PhaseMeasure::Throughput),
         );
         let found = of_series(metric, &values, &[0, 1].repeat(20));

@@ -5,6 +5,7 @@
 
 mod entry;
 
+use super::context::Variants;
 use super::edits::places::{self, COMPARE};
 use super::from_yaml::ProblemList;
 use super::paths;
@@ -35,7 +36,7 @@ impl Compared {
         };
         for (key, values) in std::mem::take(written) {
             let text = super::directives::full_name(key.text().unwrap_or_default());
-            let name = name_of_entry(&text, &spaces).unwrap_or(text.to_ascii_lowercase());
+            let name = name_of_entry(text, &spaces).unwrap_or(text.to_ascii_lowercase());
             if compared.has(&name) {
                 let message = format!("`compare` has `{name}` twice; remove one of the two");
                 problems.report(key.span, message);
@@ -55,22 +56,12 @@ impl Compared {
         compared
     }
 
-    pub(super) fn has(&self, name: &str) -> bool {
-        self.entries.iter().any(|entry| entry.name() == name)
-    }
-
     /// An application ignores the `pipeline` of a phase, so a ranking of its values would show only noise.
     pub(super) fn refuse_for_application(&self, problems: &ProblemList) {
         let mut entries = self.entries.iter();
         if let Some(entry) = entries.find(|entry| entry.name() == Dimension::PIPELINE) {
             problems.report(entry.items[0].node.span, "`pipeline` cannot be compared with an `application`, which ignores it; remove it from `compare`");
         }
-    }
-
-    /// The number of variants, which is 1 without entries.
-    pub(super) fn count(&self) -> usize {
-        let lengths = self.entries.iter().map(|entry| entry.items.len());
-        lengths.fold(1, usize::saturating_mul)
     }
 
     /// The value of a variant in each entry. That of the last entry changes fastest.
@@ -90,20 +81,6 @@ impl Compared {
         let values = self.values_of(variant).into_iter();
         let labels: Vec<&str> = values.map(|(_, item)| item.label.as_str()).collect();
         labels.join(SEPARATOR)
-    }
-
-    /// Whether an expectation for `name` applies to a variant. That is its label, or one of its values, such as `allkeys-lru`.
-    pub(super) fn has_name(&self, variant: usize, name: &str) -> bool {
-        let mut values = self.values_of(variant).into_iter();
-        self.label_of(variant) == name || values.any(|(entry, item)| entry.is_called(item, name))
-    }
-
-    /// The labels of all values, in alphabetical order.
-    pub(super) fn labels(&self) -> Vec<&str> {
-        let items = self.entries.iter().flat_map(|entry| &entry.items);
-        let mut labels = distinct(items.map(|item| item.label.as_str()));
-        labels.sort_unstable();
-        labels
     }
 
     pub(super) fn combination(
@@ -159,6 +136,29 @@ impl Compared {
                 }
             }
         }
+    }
+}
+
+impl Variants for Compared {
+    fn has(&self, name: &str) -> bool {
+        self.entries.iter().any(|entry| entry.name() == name)
+    }
+
+    fn count(&self) -> usize {
+        let lengths = self.entries.iter().map(|entry| entry.items.len());
+        lengths.fold(1, usize::saturating_mul)
+    }
+
+    fn has_name(&self, variant: usize, name: &str) -> bool {
+        let mut values = self.values_of(variant).into_iter();
+        self.label_of(variant) == name || values.any(|(entry, item)| entry.is_called(item, name))
+    }
+
+    fn labels(&self) -> Vec<&str> {
+        let items = self.entries.iter().flat_map(|entry| &entry.items);
+        let mut labels = distinct(items.map(|item| item.label.as_str()));
+        labels.sort_unstable();
+        labels
     }
 }
 

@@ -3,12 +3,26 @@
 use std::cell::RefCell;
 use std::path::PathBuf;
 
-use super::compared::Compared;
 use super::csv_files::CsvFiles;
 use super::directives::DirectiveSupport;
 use super::problem::{ProblemList, Span};
 use super::syntax::{Permission, Workload};
 use cachebench_model::plan;
+
+/// What the check of one variant knows about all of them.
+pub(super) trait Variants {
+    /// Whether `compare` has the entry `name`.
+    fn has(&self, name: &str) -> bool;
+
+    /// The number of variants, which is 1 without entries.
+    fn count(&self) -> usize;
+
+    /// Whether an expectation for `name` applies to a variant. That is its label, or one of its values, such as `allkeys-lru`.
+    fn has_name(&self, variant: usize, name: &str) -> bool;
+
+    /// The labels of all values, in alphabetical order.
+    fn labels(&self) -> Vec<&str>;
+}
 
 /// What the checks need besides the workload file.
 pub(super) struct Context<'a> {
@@ -27,7 +41,7 @@ pub(super) struct Context<'a> {
     pub(super) shares_tls: bool,
     /// Whether the workload is only simulated, and no server is contacted.
     pub(super) is_simulated: bool,
-    pub(super) compared: &'a Compared,
+    pub(super) compared: &'a dyn Variants,
     /// The index of the variant that is checked.
     pub(super) variant: usize,
     /// The entries of the file's `compare` that the command line has changed or removed.

@@ -83,7 +83,7 @@ use std::path::Path;
 use cachebench_model::plan::Dimension;
 use cachebench_model::plan::{Experiment, Plan, Target};
 use compared::{Combination, Compared};
-use context::Context;
+use context::{Context, Variants};
 use csv_files::CsvFiles;
 use directives::DirectiveSupport;
 use from_yaml::{FromText, FromYaml};
@@ -244,17 +244,19 @@ impl Loader {
     fn plans(&mut self, tree: &Node, setup: &Setup<'_>) -> Option<(Vec<Plan>, bool)> {
         let mut plans = Vec::new();
         let mut is_printable = true;
-        for variant in 0..setup.compared.count() {
+        let count = setup.compared.count();
+        for variant in 0..count {
             let combination = setup.compared.combination(variant, tree, &self.problems);
             let sources = self.sources.len();
             is_printable &= !combination.has_later_values;
-            plans.push(self.check(combination, variant, setup)?);
-            if self.problems.count() > 0 {
+            plans.extend(self.check(combination, variant, setup));
+            // Each check adds the files that it reads, and a problem in one of them needs its text.
+            if count > limits::VARIANTS || self.problems.has_any_from(sources) {
                 return None;
             }
             self.sources.truncate(sources);
         }
-        Some((plans, is_printable))
+        (self.problems.count() == 0).then_some((plans, is_printable))
     }
 
     fn check(

@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_grows_with_the_smallest_cache_unless_it_is_given() {
+    fn the_rate_grows_with_the_cache_unless_it_is_given() {
         for (settings, rate) in [
             ("seed: 1", 1000.0),
             ("capacity: { keys: 20k }", 1000.0),
@@ -151,7 +151,7 @@ mod tests {
             ("capacity: { keys: 2400k }", 400_000.0),
             ("capacity: { keys: 60M }", 1_000_000.0),
             ("capacity: { bytes: 240m }", 40_000.0),
-            ("compare: { maxmemory: [1g, 120m] }", 20_000.0),
+            ("compare: { maxmemory: [120m, 1g] }", 20_000.0),
             (
                 "capacity: { keys: 240k }, target: { embedded: { nominal_rate: 1000/s } }",
                 1000.0,

@@ -65,6 +65,12 @@ impl ProblemList {
         self.0.borrow().len()
     }
 
+    /// Whether a problem is in the source with the index `source`, or in a later one.
+    pub(super) fn has_any_from(&self, source: usize) -> bool {
+        let problems = self.0.borrow();
+        problems.iter().any(|problem| problem.span.source >= source)
+    }
+
     /// All problems in the order in which they were reported.
     pub(super) fn into_problems(self) -> Vec<Problem> {
         self.0.into_inner()

@@ -242,5 +242,9 @@ fn metrics_are_exported_in_the_formats_of_both_services() {
         2,
         "export one --service customSmallerIsBetter --metric read.hit_ratio",
     );
-    assert!(wrong_way.stderr.contains("use --to customBiggerIsBetter"));
+    assert!(
+        wrong_way
+            .stderr
+            .contains("use --service customBiggerIsBetter")
+    );
 }

@@ -431,7 +431,7 @@ fn invalid_recordings_are_reported_with_the_position() {
     fs::write(folder.path("cut.json"), &text[..text.len() / 2]).unwrap();
     fs::write(
         folder.path("newer.json"),
-        text.replacen("recording/2", "recording/9", 1),
+        text.replacen("recording/3", "recording/9", 1),
     )
     .unwrap();
     fs::write(folder.path("words.json"), "no JSON at all").unwrap();

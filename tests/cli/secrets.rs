@@ -339,7 +339,7 @@ fn the_texts_of_files_are_only_text() {
     recording["warnings"] = serde_json::json!([{ "text": MISCHIEF }]);
     for text in [
         "/server/name",
-        "/plan/question",
+        "/plan/cells/0/plan/question",
         "/cells/0/label",
         "/machine/processor",
     ] {

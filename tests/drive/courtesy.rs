@@ -435,7 +435,7 @@ fn directives_are_changed_by_one_run_at_a_time() {
     run(&plan, |event| {
         if matches!(event, Event::PhaseBegan { phase: 1, .. }) {
             refusals = [&other, &plain]
-                .map(|plan| run(&plan, |_| ()).expect_err("a refusal").to_string())
+                .map(|plan| run(plan, |_| ()).expect_err("a refusal").to_string())
                 .into();
         }
     })

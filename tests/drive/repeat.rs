@@ -167,9 +167,10 @@ fn exact_lru_keeps_exactly_the_read_keys() {
     for own in plan.plans_mut() {
         own.expect.clear();
     }
-    for directive in &mut plan.variants[0].directives {
-        directive.value = "allkeys-lru-exact".to_owned();
-    }
+    plan.variants[0].set_directive(&cachebench_model::plan::Directive {
+        name: "maxmemory-policy".to_owned(),
+        value: "allkeys-lru-exact".to_owned(),
+    });
     let recording = run(&plan, |_| ()).expect("a recording");
     let survival = recording.variants[0].repetitions[0]
         .survival

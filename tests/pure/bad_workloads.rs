@@ -1415,7 +1415,7 @@ phases: [ save: { keys: all } ]
 target: redis://cache.example:6380/2
 compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }"#,
         r#"
-w.yaml:3:9: `compare` sets directives, which needs CONFIG SET, but redis://cache.example:6380/2 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [config] } }. With `config`, the directives apply to all clients until the run ends
+w.yaml:3:9: the workload sets `maxmemory-policy`, which needs CONFIG SET, but redis://cache.example:6380/2 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [config] } }. With `config`, the directives apply to all clients until the run ends
   |
 3 | target: redis://cache.example:6380/2
   |         ^^^^^^^^^^^^^^^^^^^^^^^^^^^^

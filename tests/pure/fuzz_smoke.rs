@@ -168,7 +168,7 @@ fn a_recording() {
         targets::recording,
         &[
             br#"{"schema":"cachebench.recording/1","cachebench":"0.1.0","started_at":"","command":[],"outcome":"complete"}"#,
-            br#"{"schema":"cachebench.recording/2","cachebench":"9.0.0"}"#,
+            br#"{"schema":"cachebench.recording/9","cachebench":"9.0.0"}"#,
             b"\x02\x0a",
             b"\x1c\x84\x93\x13\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x03\xe8\x3f\xf0\x00\x00\x00\x00\x00\x00\x02\x01\x02",
         ],

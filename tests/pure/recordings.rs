@@ -14,7 +14,7 @@ fn recordings_with_schema_1_can_be_read() {
     for name in SCHEMA_1 {
         let path = Path::new("tests/fixtures").join(name);
         let recording = read::read(&path).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(recording.schema, "cachebench.recording/2");
+        assert_eq!(recording.schema, "cachebench.recording/3");
         let held: Vec<bool> = recording.expectations.iter().map(|one| one.held).collect();
         let folder = tempfile::tempdir().unwrap();
         let files = report::write(&recording, folder.path()).unwrap();

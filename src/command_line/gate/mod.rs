@@ -494,18 +494,18 @@ fn run_checks(
     };
     let traces = arguments.changes.traces();
     let mut run = |experiment: &Experiment, interrupt: &StopFlag| {
-        runs::drive(
-            experiment,
-            traces,
-            &mut Progress::new(experiment, *arguments.quiet),
-            interrupt,
-        )
+        let mut progress = Progress::new(experiment, *arguments.quiet);
+        runs::drive(experiment, traces, &mut progress, interrupt)
     };
     let rerun = |experiment| baseline::Rerun {
         experiment,
         traces: traces.clone(),
         interrupt: interrupt.clone(),
         is_quiet: *arguments.quiet,
+    };
+    let folder = |experiment: &Experiment| {
+        let name = &experiment.first().name;
+        Some(runs::folder(arguments.out.as_deref(), name))
     };
     match subject {
         Subject::Stored(recording, _, notes) => Ok(GateResult {
@@ -526,10 +526,7 @@ fn run_checks(
         }),
         Subject::Run(experiment) => Ok(GateResult {
             recording: Some(run(&experiment, &interrupt)?),
-            folder: Some(runs::folder(
-                arguments.out.as_deref(),
-                &experiment.first().name,
-            )),
+            folder: folder(&experiment),
             rerun: rerun(Some(experiment)),
             ..GateResult::default()
         }),
@@ -546,14 +543,11 @@ fn run_checks(
                 |run: &Recording| run.outcome != Outcome::Interrupted || interrupt.is_stopped();
             let mut result = GateResult {
                 recording: runs.candidate.clone().filter(is_kept),
+                folder: folder(&pair.candidate),
                 whole_runs: Some(runs),
                 ..GateResult::default()
             };
             result.add(contested)?;
-            result.folder = Some(runs::folder(
-                arguments.out.as_deref(),
-                &pair.candidate.first().name,
-            ));
             Ok(result)
         }
     }

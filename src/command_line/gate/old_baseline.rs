@@ -46,7 +46,7 @@ pub(super) fn measure_again(
     };
     unmeasured::check_repeatable(baseline, &experiment, &rerun.traces, untrusted)?;
     let mut again = if is_simulated(baseline) {
-        simulate(baseline, candidate, experiment, &rerun.traces)?
+        simulate(baseline, candidate, &experiment, &rerun.traces)?
     } else {
         rerun.run(&experiment)?
     };
@@ -115,7 +115,7 @@ fn renewed(baseline: &Experiment, current: &Experiment, is_changed: bool) -> Exp
 fn simulate(
     baseline: &Recording,
     candidate: &Recording,
-    experiment: Experiment,
+    experiment: &Experiment,
     traces: &Traces,
 ) -> Result<Recording, String> {
     let mut states = baseline
@@ -127,7 +127,7 @@ fn simulate(
         .variants
         .first()
         .and_then(|variant| variant.repetitions.first()?.key_share);
-    loads::for_each(&experiment, |mut own| {
+    loads::for_each(experiment, |mut own| {
         let settings = variants::of_recording(&mut own, baseline, candidate)
             .map_err(|error| error.to_string())?;
         let recording = if !is_steady {

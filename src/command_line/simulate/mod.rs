@@ -125,7 +125,7 @@ fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
             &[],
         );
     }
-    let recording = answer(arguments, resolved.experiment, &|ttls| {
+    let recording = answer(arguments, &resolved.experiment, &|ttls| {
         arguments.resolve(file, Some(ttls))
     })?;
     publish_recording(&recording, arguments)
@@ -149,7 +149,7 @@ fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
     }
     let experiment = source.resolve(&changes)?.experiment;
     let with_ttls = |ttls| source.resolve(&changes.clone().replacing(Some(ttls)));
-    let mut recording = answer(arguments, experiment, &with_ttls)?;
+    let mut recording = answer(arguments, &experiment, &with_ttls)?;
     let phases = recording.repetitions_mut().flat_map(|one| &mut one.phases);
     if let Some(state) = phases.flat_map(|phase| &mut phase.steady_state).next() {
         state.assumptions = assumptions;
@@ -189,14 +189,14 @@ fn write_caches(
 /// Simulates `plan`, or searches its TTL with the plans that `with_ttls` returns.
 fn answer(
     arguments: &Arguments,
-    experiment: Experiment,
+    experiment: &Experiment,
     with_ttls: &dyn Fn(Edit) -> anyhow::Result<Resolved>,
 ) -> anyhow::Result<Recording> {
     if arguments.is_steady() {
         arguments.warn_of_unsteady_options();
     }
     let Some(Sought::Ttl(space)) = &arguments.goal.find else {
-        return of_plan(arguments, experiment);
+        return of_experiment(arguments, experiment);
     };
     if space.is_none()
         && arguments
@@ -219,7 +219,7 @@ fn answer(
             let why = "--set gives the TTL that `--find ttl` is to search; remove one of the two";
             return Err(BadInput(why.to_owned()).into());
         }
-        of_plan(arguments, resolved.experiment)
+        of_experiment(arguments, &resolved.experiment)
     })?;
     if recording
         .variants
@@ -232,13 +232,12 @@ fn answer(
     Ok(recording)
 }
 
-fn of_plan(arguments: &Arguments, experiment: Experiment) -> anyhow::Result<Recording> {
+fn of_experiment(arguments: &Arguments, experiment: &Experiment) -> anyhow::Result<Recording> {
     let has_one_load = !experiment.compares_loads() && !arguments.goal.finds_ttl();
-    let is_as_written =
-        variants::compares_without_sizes(&experiment) && !arguments.chooses_caches();
+    let is_as_written = variants::compares_without_sizes(experiment) && !arguments.chooses_caches();
     let has_redis = experiment.plans().any(|own| !own.is_on_memcached());
     let mut passes = Vec::new();
-    let mut recording = simulate::loads::for_each(&experiment, |mut experiment| {
+    let mut recording = simulate::loads::for_each(experiment, |mut experiment| {
         if arguments.goal.is_given() {
             arguments.goal.set(&mut experiment)?;
         }

@@ -107,7 +107,7 @@ impl Dimension {
 
 impl Variant {
     /// Sets a compared directive, in place of an earlier value.
-    pub fn set_directive(&mut self, directive: Directive) {
+    pub fn set_directive(&mut self, directive: &Directive) {
         for directives in [&mut self.directives, &mut self.plan.directives] {
             directives.retain(|old| old.name != directive.name);
             directives.push(directive.clone());
@@ -337,8 +337,8 @@ struct Written<'a> {
     /// All variants of `compare`; there is at least one.
     cells: &'a [Variant],
     /// For the variants of an early recording that have other labels in later releases, those labels by their own ones.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    later_labels: &'a BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    later_labels: Option<&'a BTreeMap<String, String>>,
 }
 
 impl Serialize for Experiment {
@@ -346,7 +346,7 @@ impl Serialize for Experiment {
         let written = Written {
             first: self.first(),
             cells: &self.variants,
-            later_labels: &self.later_labels,
+            later_labels: Some(&self.later_labels).filter(|labels| !labels.is_empty()),
         };
         written.serialize(serializer)
     }

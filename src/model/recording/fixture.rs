@@ -80,7 +80,7 @@ fn make_lru_flood() -> Recording {
         ),
         verdict("flood.errors == 0", "noeviction", 3997.0, 0.0, false),
     ];
-    recording(flood_plan(), variants, expectations)
+    recording(&flood_plan(), variants, expectations)
 }
 
 /// Returns a run of the workload `zipf_read`, with one variant, no survival data and a long timeline.
@@ -123,7 +123,7 @@ pub fn zipf_read() -> Recording {
         groups: Vec::new(),
     };
     recording(
-        plan,
+        &plan,
         variants,
         vec![verdict("mix.hit_ratio >= 90%", "run", 0.947, 0.9, true)],
     )
@@ -414,7 +414,7 @@ pub fn nothing() -> Recording {
         directives: Vec::new(),
         repetitions: Vec::new(),
     }];
-    let mut recording = recording(flood_plan(), variants, Vec::new());
+    let mut recording = recording(&flood_plan(), variants, Vec::new());
     recording.outcome = Outcome::Interrupted;
     recording
 }
@@ -456,18 +456,22 @@ pub fn hostile() -> Recording {
     recording
 }
 
-fn recording(plan: Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict>) -> Recording {
+fn recording(plan: &Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict>) -> Recording {
     let planned = variants.iter().enumerate().map(|(index, record)| {
         let mut plan = plan.clone();
         for expectation in &mut plan.expect {
             expectation.is_for_other_variants = index > 0;
         }
-        Variant {
+        let mut variant = Variant {
             label: record.label.clone(),
             values: Vec::new(),
             directives: Vec::new(),
             plan,
+        };
+        for directive in &record.directives {
+            variant.set_directive(directive);
         }
+        variant
     });
     Recording {
         schema: SCHEMA.to_owned(),

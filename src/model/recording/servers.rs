@@ -41,7 +41,9 @@ impl Recording {
 
     /// A recording without results that has only the variant with this index, and its server.
     pub fn setup_of(&self, variant: usize) -> Self {
-        let experiment = self.experiment.only_variant(variant);
+        let record = self.variants.get(variant);
+        let planned = record.and_then(|record| self.experiment.index_of(&record.label));
+        let experiment = self.experiment.only_variant(planned.unwrap_or(variant));
         Self {
             schema: self.schema.clone(),
             cachebench: self.cachebench.clone(),

@@ -104,7 +104,6 @@ pub(crate) fn convert(
     let mut simulation = None;
     if is_simulated {
         let stages = &stages[..=busiest];
-        let server = server;
         let simulator = WorkloadSimulator::new(plan, stages, effects, &streams, &patterns, server)?;
         simulation = Some(Simulation {
             simulator: Rc::new(simulator),

@@ -1,10 +1,10 @@
 //! Compares the model of a workload with formulas.
 
+use cachebench_model::plan::Plan;
 use crate::files::Sampled;
 use crate::loaded::{Loaded, Stated};
 use crate::patterns::PatternRules;
 use cachebench_model::plan::Experiment;
-use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 
 use cachebench_sizing::answer::AssumptionKind;
@@ -19,7 +19,7 @@ fn workload(spaces: &str, phases: &str) -> Experiment {
     cachebench_workload::parse(&format!("keys: {{ {spaces} }}\nphases: [ {phases} ]")).unwrap()
 }
 
-fn loaded(plan: Plan, given: Given) -> Loaded {
+fn loaded(workload: impl Into<Experiment>, given: Given) -> Loaded {
     let stated = Stated {
         server: None,
         sizes: None,
@@ -29,7 +29,7 @@ fn loaded(plan: Plan, given: Given) -> Loaded {
     Loaded::read(
         Sampled::default(),
         &Traces::default(),
-        Some(plan.into()),
+        Some(workload.into()),
         stated,
     )
     .unwrap()
@@ -261,10 +261,7 @@ fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
             maxmemory_bytes,
             ..Given::default()
         };
-        let loaded = loaded(
-            cachebench_workload::parse(&text).unwrap().first().clone(),
-            given,
-        );
+        let loaded = loaded(cachebench_workload::parse(&text).unwrap(), given);
         loaded.given.maxmemory_bytes.map(|bytes| bytes >> 20)
     };
     let stated = "target: { embedded: { maxmemory: 64mb } }";

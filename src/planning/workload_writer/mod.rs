@@ -148,7 +148,7 @@ impl<'a> Traffic<'a> {
                 .details
                 .server_name
                 .and_then(ServerMemory::named)
-                .unwrap_or(answer.question.server.into()),
+                .unwrap_or(answer.question.server),
             policy: Policy(answer.question.policy.clone()),
             cache_bytes: Some(answer.order.cache_bytes),
             length_s: planned.details.sale_lasts_s,

@@ -59,7 +59,8 @@ pub(super) fn workload(
     workload.text() + "\n"
 }
 
-const NO_DATA: &str = "It contains no real key names or values.\n\n";
+const NO_DATA: &str =
+    "It contains no values, and of the keys at most the names of their patterns.\n\n";
 
 fn today(traffic: &Traffic<'_>) -> Map {
     Map::block()

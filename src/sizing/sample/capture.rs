@@ -374,7 +374,7 @@ impl Capture {
     /// The server whose memory per key is most similar to that of the sampled one; absent if that is unknown.
     pub fn server(&self) -> Option<ServerMemory> {
         match self.sample.server.split_once(' ')? {
-            ("cachebench", _) => Some(ServerMemory::Embedded.into()),
+            ("cachebench", _) => Some(ServerMemory::Embedded),
             (name, version) => Some(ServerMemory::closest(name, version)),
         }
     }

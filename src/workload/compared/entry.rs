@@ -171,6 +171,12 @@ impl Entry {
                     places::write_compared(name, node, tree)
                 })
             }
+            name if OF_APPLICATION.contains(&name) && !has_application(&combination.tree) => {
+                let message = format!(
+                    "`compare` accepts `{name}` only with an application; write its settings, as in application: {{ servers: 3 }}"
+                );
+                return problems.report(self.key.span, message);
+            }
             _ => self
                 .write_setup(node, &mut combination.tree)
                 .map(|()| false),
@@ -187,11 +193,6 @@ impl Entry {
         if name == CLIENT {
             put(tree, CLIENT, node.clone());
         } else if OF_APPLICATION.contains(&name) {
-            if !has_application(tree) {
-                return Err(format!(
-                    "`compare` accepts `{name}` only with an application; write its settings, as in application: {{ servers: 3 }}"
-                ));
-            }
             paths::set(
                 tree,
                 &format!("application.{name}"),

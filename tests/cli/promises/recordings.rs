@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use cachebench_files::write::write_recording;
+use cachebench_model::plan::Experiment;
 use cachebench_report::Figures;
 use cachebench_report::metric_values::WithMetrics;
 use cachebench_stored::read::{parse, read};
@@ -27,12 +28,55 @@ fn must_have(old: &Value, new: &Value, file: &str) {
     }
 }
 
+/// That release had a plan for each compared load, and its variants held only their directives.
+fn must_have_the_plans(mut old: Value, new: &Experiment, file: &str) {
+    let list = |value: &mut Value| value.take().as_array().cloned().unwrap_or_default();
+    let compared = old["compared"].take();
+    let cells = list(&mut old["cells"]);
+    assert_eq!(cells.len(), new.variants.len(), "{file}");
+    for (index, (cell, variant)) in cells.iter().zip(&new.variants).enumerate() {
+        must_have(cell, &json!(variant), file);
+        let load = compared["matrix"]["positions"][index]["plan"].as_u64();
+        let mut plan = load
+            .map_or(&old, |load| &compared["plans"][load as usize])
+            .clone();
+        plan["cells"].take();
+        for common in list(&mut plan["directives"]) {
+            let name = common["name"].as_str().unwrap();
+            let own = variant.directives.iter().find(|own| own.name == name);
+            let value = own.map_or(common["value"].as_str(), |own| Some(&own.value));
+            assert_eq!(variant.plan.directive(name), value, "{file}");
+        }
+        for expectation in plan["expect"].as_array_mut().unwrap() {
+            let applies = list(&mut expectation["cells"]).contains(&json!(index));
+            expectation["is_for_other_variants"] = json!((!applies).then_some(true));
+        }
+        for phase in plan["phases"].as_array_mut().unwrap() {
+            phase["is_flood"] = phase["is_named_flood"].take();
+        }
+        must_have(&plan, &json!(variant.plan), file);
+    }
+    let dimensions = new.dimensions().into_iter().map(|dimension| {
+        json!({ "name": dimension.name, "labels": dimension.labels, "numbers": dimension.numbers })
+    });
+    must_have(
+        &compared["matrix"]["dimensions"],
+        &dimensions.collect(),
+        file,
+    );
+}
+
 #[test]
 fn each_recording_gives_the_plan_the_warnings_and_the_metrics_that_it_gave() {
     let readings = readings();
     assert!(readings.len() >= 83);
-    for (file, expected) in readings {
+    for (file, mut expected) in readings {
         let mut recording = read(&of_release("", &file)).unwrap();
+        must_have_the_plans(
+            expected["recording"]["plan"].take(),
+            &recording.experiment,
+            &file,
+        );
         must_have(&expected["recording"], &json!(recording), &file);
         recording.sum_up_warnings();
         let summary = json!(WithMetrics::of(&recording, Figures::new(&recording)));
@@ -65,7 +109,7 @@ fn each_recording_is_written_again_with_all_its_results_and_read_back_unchanged(
         assert!(read(&written).unwrap() == recording, "{file}");
         let old = json_in(&path);
         let new = json_in(&written);
-        assert_eq!(new["schema"], "cachebench.recording/2");
+        assert_eq!(new["schema"], "cachebench.recording/3");
         for field in ["command", "server", "machine", "merged", "expectations"] {
             must_have(&old[field], &new[field], &file);
         }

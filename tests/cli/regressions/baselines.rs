@@ -130,7 +130,7 @@ fn a_baseline_is_not_run_again_with_a_directive_that_the_workload_lacks() {
     change_baseline(&place, |all| {
         all["behaviour"] = 8.into();
         let directive = serde_json::json!({ "name": "pidfile", "value": "written.pid" });
-        all["plan"]["directives"]
+        all["plan"]["cells"][0]["plan"]["directives"]
             .as_array_mut()
             .unwrap()
             .push(directive);

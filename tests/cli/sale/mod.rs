@@ -107,11 +107,17 @@ fn fit_writes_the_traffic_without_its_data_and_overwrites_nothing() {
         "{text}"
     );
     assert!(
-        ["page", "jane", "example", "secret"]
+        ["jane", "example", "secret"]
             .iter()
             .all(|word| !text.contains(word)),
         "{text}"
     );
+    assert!(text.contains("\n  page:"), "{text}");
+    place.must_end(
+        0,
+        "fit today.monitor --pattern-names=no --out nameless.yaml",
+    );
+    assert!(!place.text("nameless.yaml").contains("page"));
     place.must_end(0, "simulate my.yaml --capacity 1000 --policy lru --out out");
     let found = hit_ratio(&place, "out");
     assert!((found - 0.5).abs() < 0.02, "{found}\n{text}");
