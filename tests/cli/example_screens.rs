@@ -51,10 +51,7 @@ fn differing_report(name: &str, example: Option<&str>) -> Option<String> {
                 .take_while(|line| line.starts_with(' '));
             serde_saphyr::from_str::<Value>(&lines.collect::<Vec<_>>().join("\n")).unwrap()
         });
-        let labels = labels.unwrap_or_else(|| serde_json::json!({}));
-        for variant in recording["plan"]["cells"].as_array_mut().unwrap() {
-            variant["plan"]["labels"] = labels.clone();
-        }
+        recording["plan"]["labels"] = labels.unwrap_or_else(|| serde_json::json!({}));
     }
     fs::write(place.folder().join("recording.json"), recording.to_string()).unwrap();
     differing(&place, "report recording.json --out out", name)

@@ -1052,16 +1052,27 @@ fn a_comparison_of_nothing() {
     refused(
         r#"keys: { count: 10000 }
 phases: [ save: { keys: all } ]
-compare: { maxmemory-samples: [], lfu-decay-time: [1, 1] }"#,
+compare: { maxmemory-samples: [] }"#,
         r#"
-w.yaml:3:31: `compare` lists no values for `maxmemory-samples`; write the values in brackets, as in maxmemory-policy: [allkeys-lru, allkeys-lfu]
+w.yaml:3:31: `compare` lists 0 values for `maxmemory-samples`; write from 1 to 256 in brackets, as in clients: [1, 10]
   |
-3 | compare: { maxmemory-samples: [], lfu-decay-time: [1, 1] }
+3 | compare: { maxmemory-samples: [] }
   |                               ^
-w.yaml:3:55: `compare` lists `1` twice for `lfu-decay-time`; remove one of the two (to run every variant twice, write repeat: 2)
+"#,
+    );
+}
+
+#[test]
+fn a_value_that_is_compared_with_itself() {
+    refused(
+        r#"keys: { count: 10000 }
+phases: [ save: { keys: all } ]
+compare: { lfu-decay-time: [1, 1] }"#,
+        r#"
+w.yaml:3:32: `lfu-decay-time 1 #1` and `lfu-decay-time 1 #2` give the same workload; remove one of the two (to run every variant twice, write repeat: 2)
   |
-3 | are: { maxmemory-samples: [], lfu-decay-time: [1, 1] }
-  |                                                   ^
+3 | compare: { lfu-decay-time: [1, 1] }
+  |                                ^
 "#,
     );
 }
@@ -2237,7 +2248,7 @@ w.yaml:5:26: unknown value of `cache`: `locl`; known: none, local, global, distr
   |
 5 | compare: { cache: [none, locl], servers: [0] }
   |                          ^^^^
-w.yaml:5:43: `0` is not a number of application servers; write one from 1 to 64
+w.yaml:5:43: `servers` is 0; it must be from 1 to 64
   |
 5 | compare: { cache: [none, locl], servers: [0] }
   |                                           ^
