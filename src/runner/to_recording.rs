@@ -41,6 +41,17 @@ pub(super) struct Seen {
     cluster: Option<ClusterRecord>,
 }
 
+impl Seen {
+    /// Forgets the CPU time, which a restarted node counts from zero again.
+    pub(super) fn forget_cpu_time(&mut self) {
+        self.server_cpu_s = None;
+        self.cpu = None;
+        if let Some(cluster) = &mut self.cluster {
+            cluster.cpu_s_by_node.clear();
+        }
+    }
+}
+
 /// The CPU time that the server has used up to a moment, and the numbers of requests and redirections in a cluster up
 /// to then.
 pub(super) struct Counters {

@@ -1,5 +1,6 @@
 //! Objectives from the command line, such as `p99 < 2ms`.
 
+use cachebench_model::plan::metric::RunMeasure;
 use std::time::Duration;
 
 use super::check::{enable_read_back, needs_read_back, needs_survival};
@@ -68,6 +69,11 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
 ///
 /// The error marks the wrong part of `text` and says what is allowed there.
 pub fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMetric, Problems> {
+    let groups = plan.survival.group_names();
+    let mut of_gates = RunMeasure::with_groups(&groups).into_iter();
+    if let Some(measure) = of_gates.find(|measure| measure.name(&groups) == text.trim()) {
+        return Ok(AnyMetric::Run(measure));
+    }
     let metric = expression::single_metric(text, plan);
     metric.map_err(|problem| in_option(option, text, problem))
 }

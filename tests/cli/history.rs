@@ -195,6 +195,25 @@ fn parsed(place: &Place, line: &str) -> Value {
     serde_json::from_str(&place.must_end(0, line).stdout).unwrap()
 }
 
+#[test]
+fn the_memory_per_key_can_be_followed() {
+    let place = Place::with("keys: 200\nphases: [ save ]");
+    for size in [1000, 2000] {
+        place.must_end(
+            0,
+            &format!("run workload.yaml --quiet --values {size}b --out runs/{size}"),
+        );
+    }
+    let trend = parsed(
+        &place,
+        "trend runs --metric bytes_per_key --output-format json",
+    );
+    let change = &trend["changes"][0];
+    let growth = change["after"].as_f64().unwrap() - change["before"].as_f64().unwrap();
+    // The allocator rounds the values up to 1,024 and 2,048 bytes.
+    assert!((1000.0..1100.0).contains(&growth), "{trend}");
+}
+
 /// The workload writes 15 of the 20 keys that it reads.
 #[test]
 fn metrics_are_exported_in_the_formats_of_both_services() {

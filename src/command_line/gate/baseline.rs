@@ -1,5 +1,5 @@
-//! Compares a run with a stored baseline. Where chance or another release may be the cause of a difference, further runs on the embedded
-//! server find out.
+//! Compares a run with a stored baseline. Where chance or another release may be the cause of a difference, further runs find
+//! out.
 
 use super::{old_baseline, unmeasured};
 use crate::command_line::terminal::long_step::LongStep;
@@ -71,11 +71,20 @@ pub(super) fn compare(
         );
         update(&mut compared, candidate);
     }
-    let lacks_variation = baseline.first_plan().repeat < 2
-        && candidate.seed_variation.is_empty()
-        && !exact::is_simulated(candidate)
-        && exact::nondeterminism_reason_of_pair(baseline, candidate).is_none();
-    if lacks_variation && compared.has_failed() {
+    let is_exact = exact::nondeterminism_reason_of_pair(baseline, candidate).is_none();
+    // Another person's server gets no load that the workload does not state.
+    let may_run_again = !exact::is_simulated(candidate)
+        && !candidate
+            .experiment
+            .plans()
+            .any(|plan| plan.target.is_external());
+    let lacks_variation = baseline.first_plan().repeat < 2 && candidate.seed_variation.is_empty();
+    // For results that vary, a tolerance takes the place of the variation.
+    let needs_variation = compared
+        .gates
+        .iter()
+        .any(|one| !one.gate.held && (is_exact || one.figure.tolerance(allowances).is_none()));
+    if may_run_again && lacks_variation && needs_variation {
         let seeds = compared.attempt("measuring the variation between seeds", rerun, || {
             let mut experiment = match &rerun.experiment {
                 Some(experiment) => experiment.clone(),

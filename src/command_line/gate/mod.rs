@@ -272,7 +272,6 @@ fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow:
             _ => provenance::here(),
         },
         baseline: of_baseline.unwrap_or_default(),
-        has_tolerance: !tolerances.is_empty(),
         plans: plans.as_ref(),
         ..Basis::default()
     };
@@ -455,29 +454,19 @@ fn require_a_check(
     if matches!(subject, Subject::Pair(_)) || !subject.experiment().first().expect.is_empty() {
         return Ok(());
     }
+    let experiment = subject.experiment();
+    let plan = experiment.first();
+    let is_speed = |metric| figures::depends_on_speed(plan, metric);
+    let asks_only_for_speed = !plan.answer.is_empty()
+        && plan.answer_metrics().all(is_speed)
+        && exact::nondeterminism_reason_of_plan(experiment).is_some();
     let why = match baseline {
-        None => ADD_A_CHECK.to_owned(),
-        Some(_) if !tolerances.is_empty() => return Ok(()),
-        Some(stored) => {
-            let chance = match subject {
-                Subject::Stored(recording, ..) => {
-                    exact::nondeterminism_reason_of_pair(stored, recording)
-                }
-                Subject::Run(plan) | Subject::Repeated(plan, _) => {
-                    exact::nondeterminism_reason(stored)
-                        .or_else(|| exact::nondeterminism_reason_of_plan(plan))
-                }
-                Subject::Pair(_) => None,
-            };
-            let Some(chance) = chance else {
-                return Ok(());
-            };
-            format!(
-                "without --tolerance, only metrics that repeat exactly are compared with the baseline, and here none does, \
-                 because {chance}; allow a difference, as in --tolerance hit_ratio=1%, add an objective, as in --objective \
-                 \"p99 < 2ms\", or compare two servers directly with --baseline TARGET --candidate TARGET"
-            )
+        None => ADD_A_CHECK,
+        Some(_) if asks_only_for_speed && tolerances.is_empty() => {
+            "the workload's `answer` is about speed, which varies too much between two runs; compare two servers with \
+             --baseline TARGET --candidate TARGET, or add an objective, as in --objective \"p99 < 2ms\""
         }
+        Some(_) => return Ok(()),
     };
     Err(BadInput(format!("there is nothing to check: {why}")).into())
 }

@@ -1,10 +1,10 @@
 //! Compares the model of a workload with formulas.
 
-use cachebench_model::plan::Plan;
 use crate::files::Sampled;
 use crate::loaded::{Loaded, Stated};
 use crate::patterns::PatternRules;
 use cachebench_model::plan::Experiment;
+use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 
 use cachebench_sizing::answer::AssumptionKind;

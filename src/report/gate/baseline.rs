@@ -59,7 +59,9 @@ impl Row {
                     true => format!("worse by {}", self.amount(gate.worse_by)),
                     false => "not worse".to_owned(),
                 };
-                if gate.worse_by > 0.0 && gate.tolerance > 0.0 {
+                if self.difference == Difference::Within(Margin::SideEffect) {
+                    how += ", as a side effect of another change";
+                } else if gate.worse_by > 0.0 && gate.tolerance > 0.0 {
                     how += &format!(", {}", self.accepted());
                 }
                 format!("{}, {before} in the baseline ({how})", self.say(now))
@@ -97,7 +99,7 @@ impl Row {
         let name = if self.difference == Difference::Within(Margin::Variation)
             && self.gate.worse_by > 0.0
         {
-            "variation between seeds"
+            "variation between runs"
         } else {
             "tolerance"
         };
@@ -172,6 +174,7 @@ impl Row {
             Difference::Better if !self.lacks_repetitions => "better",
             Difference::Same => "same",
             Difference::Within(Margin::Trade) => "accepted",
+            Difference::Within(Margin::SideEffect) => "side effect",
             _ if self.outcome == Passage::CannotTell => "inconclusive",
             Difference::Within(Margin::Variation) if self.gate.worse_by > 0.0 => "within scatter",
             _ if self.gate.worse_by > 0.0 => "tolerated",

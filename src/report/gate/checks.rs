@@ -1,6 +1,5 @@
 //! Words each check of a gate.
 
-use super::explained::Basis;
 use super::first_line::{Change, Rank};
 use super::{Check, Kind, Passage, ab, ab_summary, baseline, failures, in_variant};
 use cachebench_model::plan::{Expectation, Plan};
@@ -18,7 +17,6 @@ pub(super) struct Worded {
 pub(super) fn worded(
     all: &[checks::Check<'_>],
     results: &Results<'_>,
-    basis: &Basis<'_>,
 ) -> Vec<Worded> {
     let run = results
         .recording
@@ -36,10 +34,7 @@ pub(super) fn worded(
                 change = Some(row.change_in_words(many));
                 (row.name(many), row.detail())
             }
-            Subject::NoFigure(chance) => (
-                "baseline".to_owned(),
-                no_figure(chance, basis.has_tolerance),
-            ),
+            Subject::NoFigure => ("baseline".to_owned(), NO_FIGURE.to_owned()),
             Subject::UnusedTolerance(one, why) => unused_tolerance(&one.name, *why),
             Subject::Objective(index) => {
                 let one = objectives.get(*index)?;
@@ -83,7 +78,7 @@ pub(super) fn worded(
 
 fn kind(subject: &Subject<'_>) -> Kind {
     match subject {
-        Subject::Figure(_) | Subject::NoFigure(_) | Subject::WholeRuns => Kind::Exact,
+        Subject::Figure(_) | Subject::NoFigure | Subject::WholeRuns => Kind::Exact,
         _ if subject.is_of_ab_test() => Kind::Comparison,
         _ => Kind::Objective,
     }
@@ -103,19 +98,8 @@ fn unused_tolerance(name: &str, why: Option<Omission>) -> (String, String) {
 const NO_WHOLE_RUNS: &str = "the workload did not run to its end on both servers; both runs must fit into half of --time-limit, and without \
     them the hit ratio comes from the time slices";
 
-fn no_figure(chance: &str, has_tolerance: bool) -> String {
-    let why = if has_tolerance {
-        "because the baseline does not contain the metric of --tolerance. Choose another one: `hit_ratio` needs a phase that \
-         reads, `survivors` needs `survival` in the workload, and `evicted_keys` and `bytes_per_key` need neither"
-            .to_owned()
-    } else {
-        format!(
-            "because the results vary by chance: {chance}. To compare with a tolerance, add an option such as --tolerance \
-             hit_ratio=1%"
-        )
-    };
-    format!("no metric was compared with the baseline, {why}")
-}
+const NO_FIGURE: &str = "nothing was compared, because the baseline has no hit ratio, survivors or memory. To compare speed, use \
+    --baseline TARGET --candidate TARGET; to check only objectives, leave out --baseline";
 
 fn of_objective(run: &Recording, index: usize, name: &str, observed: &str) -> Option<Change> {
     let verdict = run.expectations.get(index)?;

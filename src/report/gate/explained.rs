@@ -31,7 +31,6 @@ pub struct Basis<'a> {
     pub baseline: Provenance,
     /// Whether the baseline's figures come from running its plan again with this release.
     pub is_baseline_measured_again: bool,
-    pub has_tolerance: bool,
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
     pub plans: Option<&'a [Experiment; 2]>,
 }
@@ -174,7 +173,7 @@ impl Explained {
                 gate.rows.push(Row::of(figure, results.baseline));
             }
         }
-        for worded in checks::worded(&decided, results, basis) {
+        for worded in checks::worded(&decided, results) {
             gate.checks.push(worded.check);
             gate.changes.push(worded.change);
         }

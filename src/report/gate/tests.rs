@@ -217,36 +217,18 @@ fn an_incomplete_gate_does_not_pass() {
     );
 }
 
-/// The results of the recording vary by chance, so only metrics with a tolerance are compared.
 #[test]
-fn a_tolerance_is_recommended_only_if_none_was_given() {
-    let mut recording = zipf_read();
-    let clock = cachebench_model::plan::ClockKind::Real;
-    for own in recording.experiment.plans_mut() {
-        own.target = cachebench_model::plan::Target::Embedded { clock };
-    }
-    let advice = |has_tolerance| {
-        let results = Results {
-            recording: Some(&recording),
-            baseline: Some(&recording),
-            ..Results::default()
-        };
-        let basis = Basis {
-            has_tolerance,
-            ..Basis::default()
-        };
-        let figures = Explained::of(&results, &basis);
-        let check = figures.of_kind(Kind::Exact).next().unwrap();
-        assert_eq!(check.outcome, Passage::CannotTell);
-        check.detail.clone()
+fn a_baseline_of_which_nothing_was_compared_fails_the_gate() {
+    let recording = zipf_read();
+    let results = Results {
+        recording: Some(&recording),
+        baseline: Some(&recording),
+        ..Results::default()
     };
-    assert!(advice(false).contains("add an option such as --tolerance"));
-    let given = advice(true);
-    assert!(
-        given.contains("does not contain the metric of --tolerance"),
-        "{given}"
-    );
-    assert!(!given.contains("add an option"), "{given}");
+    let figures = Explained::of(&results, &Basis::default());
+    let check = figures.of_kind(Kind::Exact).next().unwrap();
+    assert_eq!(check.outcome, Passage::Failed);
+    assert!(check.detail.starts_with("nothing was compared"));
 }
 
 #[test]

@@ -108,7 +108,12 @@ fn nodes(recording: &Recording, phase: &str) -> Option<usize> {
             let record = records.find(|record| record.cluster.is_some())?;
             Some(requests_of_serving_nodes(record, repetition.cluster.as_ref()).len())
         });
-    let masters = recording.first_plan().cache_target().cluster_size();
+    // An event can remove a master.
+    let plan = recording.first_plan();
+    let masters = plan
+        .cache_target()
+        .cluster_size()
+        .filter(|_| plan.events.is_empty());
     seen.chain(masters.map(|(masters, _)| masters as usize))
         .max()
 }

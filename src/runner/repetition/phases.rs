@@ -21,6 +21,7 @@ use crate::{
 };
 use cachebench_loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
 use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
+use cachebench_model::plan::{ApplicationAction, ClusterAction, Plan};
 use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_targets::calibrate_maxmemory::calibrated_start;
@@ -204,6 +205,9 @@ impl Run<'_> {
         let late = self.late_start(state, &first.name, began.unwrap_or_default());
         self.warn(late);
         let mut seen = before.after_phases(&mut state.server, &driven);
+        if restarts_node(self.plan, index) {
+            seen.forget_cpu_time();
+        }
         seen.handshakes = state.handshakes.take();
         seen.shared_delay_s = core.map(|core| core.server_delayed_s());
         if let Some(first) = driven.first_mut() {
@@ -546,4 +550,13 @@ fn read_traces<'a>(
         }
     }
     untimed
+}
+
+/// Whether an event of the phase with this index starts a node or the cache of an application again.
+fn restarts_node(plan: &Plan, phase: usize) -> bool {
+    let mut of_cluster = plan.events.iter();
+    let mut of_application = plan.application.iter().flat_map(|own| &own.events);
+    of_cluster.any(|event| event.phase == phase && matches!(event.deed, ClusterAction::Restart(_)))
+        || of_application
+            .any(|event| event.phase == phase && event.action == ApplicationAction::RestartCache)
 }

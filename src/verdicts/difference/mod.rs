@@ -49,6 +49,8 @@ pub enum Margin {
     Variation,
     /// It was traded for another metric, as when a full cache keeps some keys in the place of others.
     Trade,
+    /// It follows from the change of another metric, which is judged instead.
+    SideEffect,
 }
 
 /// What else than the candidate can have caused a change.

@@ -14,6 +14,8 @@ use cachebench_workload::tolerance::Amount;
 
 /// Two seeds give the same difference too often by chance.
 pub(crate) const SEEDS_MIN: usize = 3;
+/// Two single runs can differ by this many standard deviations, which is three of those that their difference has.
+const DEVIATIONS: f64 = 4.2;
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats. This is twice as
 /// much.
 pub const SPEED_DRIFT: f64 = 0.3;
@@ -80,6 +82,8 @@ pub struct Compared {
     pub difference: Difference,
     /// By how much the candidate is worse, without what it has traded.
     pub worse_by: f64,
+    /// The change that was accepted as the usual variation.
+    pub variation: f64,
 }
 
 /// A metric that a baseline and a candidate have both measured.
@@ -155,6 +159,33 @@ impl<'a> Measured<'a> {
         compared
     }
 
+    /// Decides for a gate whether a metric that varies between runs is worse, although the user has given no tolerance. A change
+    /// passes if it is usual for two runs with the same requests. A larger one is unclear until it exceeds the measured variation or,
+    /// where none was measured, the wide margin.
+    pub fn compare_varying(&self) -> Compared {
+        let selector = self.metric.selector;
+        let variants = self.sides.map(|side| side.variant);
+        let wide = chance::wide_margin(selector, variants, self.values, ERRORS_BETWEEN_RUNS);
+        let error = self.counting_error();
+        let usual = error.map_or(wide, |error| ERRORS_WITH_SAME_REQUESTS * error);
+        let usual = usual.max(calibration::margin(selector, self.sides).unwrap_or(0.0));
+        let interval = self.interval();
+        let (measured, chance) = match (self.measured_variation(), interval) {
+            (Some(deviation), None) => (DEVIATIONS * deviation, 0.0),
+            (deviation, _) => (
+                deviation.unwrap_or(0.0),
+                wide.max(ERRORS_BETWEEN_RUNS * error.unwrap_or(0.0)),
+            ),
+        };
+        let has_overlap = interval.is_some() && self.have_overlap();
+        let evidence = Evidence::Runs {
+            variation: usual.max(measured),
+            interval,
+            chance: if has_overlap { f64::INFINITY } else { chance },
+        };
+        self.compare_with(0.0, evidence)
+    }
+
     /// Like [`Self::compare`], for a caller that has its own evidence.
     pub(crate) fn compare_with(&self, tolerance: f64, evidence: Evidence) -> Compared {
         let (better, [before, now]) = (self.metric.better, self.values);
@@ -162,6 +193,10 @@ impl<'a> Measured<'a> {
             values: self.values,
             difference: super::of(better, self.values, tolerance, evidence),
             worse_by: better.worse_by(before, now),
+            variation: match evidence {
+                Evidence::Runs { variation, .. } => variation,
+                _ => 0.0,
+            },
         };
         let traded = self.traded();
         if traded > 0.0 {
@@ -211,21 +246,39 @@ impl<'a> Measured<'a> {
         }
     }
 
-    fn evidence(&self, has_tolerance: bool) -> Evidence {
-        let selector = self.metric.selector;
-        let [before, now] = self.sides.map(|side| selector.summary(side.variant));
-        let summaries = before.zip(now).map(<[Summary; 2]>::from);
+    fn summaries(&self) -> Option<[Summary; 2]> {
+        let [before, now] = self
+            .sides
+            .map(|side| self.metric.selector.summary(side.variant));
+        Some([before?, now?])
+    }
+
+    /// The narrowest confidence interval that the repetitions give for the change.
+    fn interval(&self) -> Option<(f64, f64)> {
         let width = |(low, high): &(f64, f64)| high - low;
         let intervals = [
             self.by_seed(),
-            summaries.as_ref().and_then(chance::interval),
+            self.summaries().as_ref().and_then(chance::interval),
         ];
-        let interval = intervals
+        intervals
             .into_iter()
             .flatten()
-            .min_by(|a, b| width(a).total_cmp(&width(b)));
+            .min_by(|a, b| width(a).total_cmp(&width(b)))
+    }
+
+    /// Whether the repetitions of the two sides do not lie apart.
+    fn have_overlap(&self) -> bool {
         let variants = self.sides.map(|side| side.variant);
-        let overlap = summaries.is_some_and(|both| !chance::are_apart(selector, variants, &both));
+        self.summaries()
+            .is_some_and(|both| !chance::are_apart(self.metric.selector, variants, &both))
+    }
+
+    fn evidence(&self, has_tolerance: bool) -> Evidence {
+        let selector = self.metric.selector;
+        let summaries = self.summaries();
+        let interval = self.interval();
+        let variants = self.sides.map(|side| side.variant);
+        let overlap = self.have_overlap();
         if has_tolerance && self.is_loss() {
             let may_be_chance = overlap && interval.is_some() && !self.is_exact();
             return Evidence::Runs {
@@ -336,12 +389,20 @@ impl<'a> Measured<'a> {
     }
 
     /// The standard deviation between seeds: that of the baseline's repetitions, or else the one that a gate has stored.
-    pub(crate) fn variation(&self) -> Option<f64> {
+    fn measured_variation(&self) -> Option<f64> {
         let [before, now] = self.sides;
         let selector = self.metric.selector;
-        let stored =
-            || stored_variation(now, selector).or_else(|| stored_variation(before, selector));
-        standard_deviation(selector, before.variant).or_else(|| self.is_exact().then(stored)?)
+        standard_deviation(selector, before.variant)
+            .or_else(|| stored_variation(now, selector))
+            .or_else(|| stored_variation(before, selector))
+    }
+
+    /// Like [`Self::measured_variation`], but a stored one counts only for results that repeat exactly.
+    pub(crate) fn variation(&self) -> Option<f64> {
+        if self.is_exact() {
+            return self.measured_variation();
+        }
+        standard_deviation(self.metric.selector, self.sides[0].variant)
     }
 }
 

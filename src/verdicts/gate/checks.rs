@@ -40,8 +40,8 @@ pub struct Check<'a> {
 #[derive(Debug, Clone)]
 pub enum Subject<'a> {
     Figure(&'a FigureGate),
-    /// No figure could be compared with the baseline, because results vary for this reason.
-    NoFigure(String),
+    /// The baseline has no figure that can be compared.
+    NoFigure,
     /// A tolerance asks for a comparison, so it does not pass without one.
     UnusedTolerance(&'a Allowance, Option<Omission>),
     /// The index of one of the run's expectations.
@@ -189,16 +189,8 @@ impl<'a> Results<'a> {
         let Some(runs) = stored.or(self.both_runs().map(<[_; 2]>::each_ref)) else {
             return Vec::new();
         };
-        let has_own_reason = self
-            .allowances
-            .iter()
-            .any(|one| self.untimed(one).is_some());
-        if self.figures.is_empty() && stored.is_some() && !has_own_reason {
-            let reason = exact::nondeterminism_reason_of_pair(runs[0], runs[1]);
-            return reason
-                .map(|why| Subject::NoFigure(why).is(Passage::CannotTell))
-                .into_iter()
-                .collect();
+        if self.figures.is_empty() && stored.is_some() {
+            return vec![Subject::NoFigure.is(Passage::Failed)];
         }
         // The check of a failure has the baseline's number too.
         let has_own_check = |gate: &FigureGate| {

@@ -107,7 +107,7 @@ impl<'a> Coverage<'a> {
                 .any(|other| figure.is_covered_by(other))
         {
             Err(Omission::JudgedOtherwise)
-        } else if (!self.is_exact || is_sampled) && !figure.is_requests() {
+        } else if (!self.is_exact || is_sampled) && !self.is_always_compared(figure) {
             Err(Omission::Varies)
         } else if self.is_optional(figure)
             && self
@@ -120,6 +120,22 @@ impl<'a> Coverage<'a> {
         } else {
             Ok(Amount::Absolute(0.0))
         }
+    }
+
+    /// Whether `figure` is compared even if it varies between runs.
+    fn is_always_compared(&self, figure: &Figure) -> bool {
+        use RunMeasure::{BytesPerKey, FinalMemory, GroupSurvivors, Survivors};
+        let is_of_cache = match figure.metric {
+            AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)
+            | AnyMetric::Run(Survivors | GroupSurvivors(_) | BytesPerKey) => true,
+            // A faster machine writes more keys in the same time.
+            AnyMetric::Run(FinalMemory) => {
+                let mut loads = self.candidate.first_plan().loads();
+                loads.all(|load| load.until.elapsed().is_none() || load.is_open_loop())
+            }
+            _ => false,
+        };
+        is_of_cache || figure.is_requests() || self.is_answer(figure)
     }
 
     /// Why not even a tolerance has `figure` compared.
@@ -355,6 +371,10 @@ mod tests {
                 clock: ClockKind::Real,
             };
         }
-        assert_eq!(reason(&run, &run, "survivors"), Some(Omission::Varies));
+        assert_eq!(reason(&run, &run, "survivors"), None);
+        assert_eq!(
+            reason(&run, &run, "server.evicted_keys"),
+            Some(Omission::Varies)
+        );
     }
 }

@@ -1,18 +1,16 @@
-//! Compares deterministic metrics of two runs on the embedded server: all that do not depend on speed, such as hit
-//! ratios, survivors, evictions and memory.
+//! Compares the metrics of a run that do not depend on speed with those of a baseline, such as hit ratios, survivors and memory.
 //!
-//! With the virtual clock, a single connection and a fixed number of requests, these metrics are the same in every run.
-//! So any difference comes from a change of the server program. Other runs are compared only within a tolerance given
-//! by the user. A gate fails only if a metric is worse; [`cachebench_model::plan::Better`] defines the direction.
+//! With the virtual clock, a single connection and a fixed number of requests, these metrics are the same in every run. For other runs,
+//! the comparison allows for their variation. A gate fails only if a metric is worse; [`cachebench_model::plan::Better`] defines the
+//! direction.
 
 use cachebench_model::plan::Experiment;
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use super::comparable::matching_variants;
 use super::coverage::Coverage;
+pub use super::figure_gate::{ExactGate, FigureGate};
 use super::figures::Figure;
-use super::{behaviour, changes, settings};
+use super::{behaviour, changes, settings, side_effects};
 use crate::difference::runs::{Compared, Measured, Side};
 use crate::difference::{Difference, Doubt, Margin, ROUNDING};
 use crate::verdict::Passage;
@@ -24,46 +22,7 @@ use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::recording::search::Found;
 use cachebench_workload::tolerance::{Allowance, Amount};
 
-/// The comparison of one metric in one variant between baseline and candidate.
-#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-pub struct ExactGate {
-    /// The variant's label.
-    #[serde(rename = "cell")]
-    pub variant: String,
-    /// The metric: its name as in docs/metrics.md, such as `mix.hit_ratio`, `survivors of read` or `server.evicted_keys`.
-    pub figure: String,
-    /// The mean of the metric over all repetitions of the baseline: a ratio, a count or a number of bytes.
-    pub baseline: f64,
-    /// The mean of the metric over all repetitions of the candidate; absent if the candidate did not measure it.
-    pub candidate: Option<f64>,
-    /// The largest difference between a repetition of the baseline and the candidate's repetition with the same number.
-    pub difference: f64,
-    /// By how much `candidate` is worse than `baseline`; 0 if it is not, or if that is the price of a gain.
-    pub worse_by: f64,
-    /// The largest regression with which the gate still passes: the tolerance, or the scatter between seeds where that lets it pass.
-    pub tolerance: f64,
-    /// Whether the candidate passed: its regression is within the tolerance.
-    pub held: bool,
-}
-
-/// An [`ExactGate`] with what it was decided from.
-#[derive(Debug, Clone)]
-pub struct FigureGate {
-    pub gate: ExactGate,
-    pub figure: Figure,
-    /// The index of the candidate's variant.
-    pub variant: usize,
-    pub difference: Difference,
-    /// The tolerance without the variation between seeds.
-    pub allowed: Amount,
-    /// The confidence interval of the candidate's value minus the baseline's, from the differences with each seed.
-    pub(super) interval: Option<(f64, f64)>,
-    /// Whether the candidate has no value because its time is infinite, as for a goal that it did not reach.
-    pub is_never: bool,
-}
-
-/// Compares the metrics of all variants that both recordings have. Metrics that are not deterministic are compared only if the user gave a
-/// tolerance for them. The gates are in the order of the variants and their figures.
+/// Compares the metrics of all variants that both recordings have. The gates are in the order of the variants and their figures.
 pub fn compare(
     baseline: &Recording,
     candidate: &Recording,
@@ -76,7 +35,14 @@ pub fn compare(
             let Ok(allowed) = coverage.allowed(figure, variants) else {
                 continue;
             };
-            let compare = |measured: &Measured<'_>| measured.compare(Some(allowed));
+            let is_stated = figure.tolerance(allowances).is_some() || figure.is_requests();
+            let compare = |measured: &Measured<'_>| {
+                if is_stated || measured.is_exact() {
+                    measured.compare(Some(allowed))
+                } else {
+                    measured.compare_varying()
+                }
+            };
             gates.extend(gate(
                 figure,
                 [baseline, candidate],
@@ -86,33 +52,8 @@ pub fn compare(
             ));
         }
     }
-    follow_hit_ratios(
-        &mut gates,
-        &changes::phases_with_other_trace(baseline, candidate),
-    );
+    side_effects::excuse(&mut gates, [baseline, candidate], allowances);
     gates
-}
-
-/// With the same reads, hits and misses say what the hit ratio says, although their variation between seeds is a different one.
-fn follow_hit_ratios(gates: &mut [FigureGate], retraced: &[usize]) {
-    let usual = Difference::Within(Margin::Variation);
-    let leaders = gates
-        .iter()
-        .filter(|one| one.difference == usual && one.figure.measure_in(retraced).is_none());
-    let leaders: Vec<_> = leaders
-        .map(|one| (one.variant, one.figure.metric))
-        .collect();
-    for one in gates
-        .iter_mut()
-        .filter(|one| !one.gate.held && one.allowed == Amount::Absolute(0.0))
-    {
-        let leader = one.figure.leader();
-        if matches!(leader, AnyMetric::Phase(_, _, PhaseMeasure::HitRatio))
-            && leaders.contains(&(one.variant, leader))
-        {
-            (one.difference, one.gate.held, one.gate.tolerance) = (usual, true, one.gate.worse_by);
-        }
-    }
 }
 
 /// Returns the `gates` with those of the main figures of all variants first.
@@ -194,6 +135,10 @@ fn draws_by_itself(target: &str) -> String {
 fn by_chance(plan: &Plan) -> Option<String> {
     plan.phases.iter().find_map(|phase| match &phase.action {
         Action::Pause(_) => None,
+        Action::Load(_) if phase.beside => Some(format!(
+            "phase `{}` runs in parallel with another, so their requests arrive in random order",
+            phase.name
+        )),
         Action::Load(load) => Some(format!("phase `{}` {}", phase.name, chance(load)?)),
     })
 }
@@ -240,6 +185,7 @@ pub(super) fn gate(
             values: [metric.selector.value(before)?, f64::NAN],
             difference: Difference::Missing,
             worse_by: 0.0,
+            variation: 0.0,
         },
     };
     let [old_value, new_value] = compared
@@ -254,10 +200,8 @@ pub(super) fn gate(
         candidate: new_value,
         difference: differences.map(f64::abs).fold(0.0, f64::max),
         worse_by: worse_by.unwrap_or(0.0),
-        tolerance: match (compared.difference, worse_by, &measured) {
-            (Difference::Within(Margin::Variation), Some(_), Some(measured)) => {
-                measured.variation().unwrap_or(0.0)
-            }
+        tolerance: match (compared.difference, worse_by) {
+            (Difference::Within(Margin::Variation), Some(_)) => compared.variation,
             _ => allowed.beside(old_value?),
         },
         held: Passage::of(compared.difference) == Passage::Passed,
@@ -338,7 +282,8 @@ pub(super) fn telling<'a>(gates: &'a [FigureGate], runs: [&Recording; 2]) -> Vec
     gates.iter().filter(is_telling).collect()
 }
 
-/// Whether `gate` is a hit ratio whose baseline is a single run with random evictions, so that identical runs can differ widely.
+/// Whether `gate` is a hit ratio with a tolerance, and its baseline is a single run with random evictions, so that identical runs can
+/// differ by more than that.
 pub fn lacks_repetitions(gate: &FigureGate, baseline: &Recording) -> bool {
     let mut variants = baseline.variants.iter();
     let has_evicted_once = variants.any(|variant| {
@@ -350,6 +295,7 @@ pub fn lacks_repetitions(gate: &FigureGate, baseline: &Recording) -> bool {
         gate.figure.metric,
         AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)
     ) && has_evicted_once
+        && gate.allowed.beside(gate.gate.baseline) > 0.0
         && !is_simulated(baseline)
         && nondeterminism_reason(baseline).is_some()
 }
@@ -449,6 +395,88 @@ mod tests {
             )];
         }
         assert_eq!(failed(&decide(&baseline, &candidate, &[])), lost);
+    }
+
+    /// A run with 20,000 reads, of which so many are hits, and with these keys and bytes at its end.
+    fn cache(clock: ClockKind, hits: u64, keys: u64, bytes: u64) -> Recording {
+        let mut run = zipf_read();
+        run.experiment = cachebench_workload::parse(
+            "keys: 9\nphases: [save, mix: { operations: get, count: 9 }]",
+        )
+        .unwrap();
+        run.experiment.variants[0].plan.target = Target::Embedded { clock };
+        let repetition = &mut run.variants[0].repetitions[0];
+        let mix = &mut repetition.phases[1];
+        mix.hits = hits;
+        mix.misses = 20_000 - hits;
+        let first = &mut repetition.samples[0];
+        first.keys = 0;
+        first.used_memory_bytes = 1_000_000;
+        let last = repetition.samples.last_mut().unwrap();
+        last.keys = keys;
+        last.used_memory_bytes = bytes;
+        last.evicted_keys = 20_000 - hits;
+        run
+    }
+
+    fn difference(baseline: &Recording, candidate: &Recording, name: &str) -> Difference {
+        let mut gates = compare(baseline, candidate, &[]).into_iter();
+        gates
+            .find(|one| one.figure.name == name)
+            .unwrap()
+            .difference
+    }
+
+    /// At 65% of 20,000 reads, the standard error of a difference is 0.48 points.
+    #[test]
+    fn results_that_vary_are_compared_without_a_tolerance() {
+        let run = |hits, bytes| cache(ClockKind::Real, hits, 1000, bytes);
+        let usual = Difference::Within(Margin::Variation);
+        let baseline = run(13_000, 5_000_000);
+        for (hits, expected) in [
+            (12_900, usual),
+            (12_800, Difference::Unclear(Doubt::Chance)),
+            (12_400, Difference::Worse),
+        ] {
+            let found = difference(&baseline, &run(hits, 5_000_000), "mix.hit_ratio");
+            assert_eq!(found, expected, "{hits}");
+        }
+        for (bytes, expected) in [(5_100_000, usual), (6_000_000, Difference::Worse)] {
+            let found = difference(&baseline, &run(13_000, bytes), "bytes_per_key");
+            assert_eq!(found, expected, "{bytes}");
+        }
+        for (standard_deviation, expected) in [(0.001, Difference::Worse), (0.01, usual)] {
+            let mut candidate = run(12_800, 5_000_000);
+            candidate.seed_variation = vec![cachebench_model::recording::records::SeedVariation {
+                variant: 0,
+                figure: "mix.hit_ratio".to_owned(),
+                standard_deviation,
+            }];
+            assert_eq!(difference(&baseline, &candidate, "mix.hit_ratio"), expected);
+        }
+    }
+
+    /// The empty server has 1 MB, and each key 4 kB.
+    #[test]
+    fn the_side_effects_of_a_smaller_cache_are_not_judged() {
+        let baseline = cache(ClockKind::Virtual, 13_000, 1000, 5_000_000);
+        let smaller = |bytes| cache(ClockKind::Virtual, 12_700, 900, bytes);
+        let tolerances = [tolerance("hit_ratio", 0.02)];
+        let failures = |bytes| {
+            let gates = decide(&baseline, &smaller(bytes), &tolerances);
+            let names = failed(&gates).into_iter().map(|(_, name)| name.to_owned());
+            names.collect::<Vec<_>>()
+        };
+        assert_eq!(failures(4_600_000), [""; 0]);
+        assert_eq!(failures(4_690_000), ["bytes_per_key"]);
+    }
+
+    #[test]
+    fn parallel_phases_do_not_repeat_exactly() {
+        let text = "target: { embedded: { clock: virtual } }\nkeys: 9\nphases: [ parallel: [read, flood] ]";
+        let experiment = cachebench_workload::parse(text).unwrap();
+        let reason = nondeterminism_reason_of_plan(&experiment).unwrap();
+        assert!(reason.contains("runs in parallel"), "{reason}");
     }
 
     /// Tests each metric once with a better and once with a worse value.

@@ -1,4 +1,4 @@
-//! Finds error replies, errors of a database, damaged values, and lost writes and deliveries. Each of them fails a gate, unless the user
+//! Finds error replies, errors of a database, failed checks, damaged values, and lost writes and deliveries. Each of them fails a gate, unless the user
 //! limits or expects that kind. Otherwise a server that rejects requests would look fast.
 
 use cachebench_model::plan::Experiment;
@@ -120,7 +120,7 @@ struct Kind {
     count: fn(&PhaseRecord) -> Option<(u64, u64)>,
 }
 
-const OF_PHASES: [Kind; 5] = [
+const OF_PHASES: [Kind; 6] = [
     Kind {
         measure: PhaseMeasure::Errors,
         what: "requests got an error reply",
@@ -143,6 +143,15 @@ const OF_PHASES: [Kind; 5] = [
         measure: PhaseMeasure::Foreign,
         what: "values were written under another key",
         count: |phase| phase.verified.map(|values| (values.foreign, values.values)),
+    },
+    Kind {
+        measure: PhaseMeasure::FailedChecks,
+        what: "replies failed their `check`",
+        count: |phase| {
+            let checked = phase.replies.iter().filter_map(|replies| replies.passed);
+            let counts = checked.map(|passed| (passed.all.saturating_sub(passed.some), passed.all));
+            counts.reduce(|sum, own| (sum.0.saturating_add(own.0), sum.1.saturating_add(own.1)))
+        },
     },
     Kind {
         measure: PhaseMeasure::Lost,

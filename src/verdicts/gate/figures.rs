@@ -33,7 +33,7 @@ pub fn of_speed(plan: &Plan) -> Vec<Figure> {
     listed(plan, true)
 }
 
-fn depends_on_speed(plan: &Plan, metric: AnyMetric) -> bool {
+pub fn depends_on_speed(plan: &Plan, metric: AnyMetric) -> bool {
     let phase = metric.phase().and_then(|index| plan.phases.get(index));
     match (metric, phase) {
         (AnyMetric::Phase(_, Part::Whole, PhaseMeasure::Operations), Some(phase)) => {

@@ -1,7 +1,7 @@
 //! What the expectations and objectives of a run say about a kind of failure.
 
 use cachebench_model::plan::Side;
-use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::{Better, Comparison, Plan};
 
 /// Later variants take precedence.
@@ -18,11 +18,14 @@ pub(super) enum Stance {
 /// The measures of a phase with which a user can limit or expect those of `measure`. A limit for unanswered requests says nothing about
 /// error replies, but `errors` counts both.
 fn limiting(measure: PhaseMeasure) -> Vec<PhaseMeasure> {
-    use PhaseMeasure::{Delivered, ErrorRate, Errors, Lost, PeakErrors, Unanswered};
+    use PhaseMeasure::{
+        Checks, Delivered, ErrorRate, Errors, FailedChecks, Lost, PeakErrors, Unanswered,
+    };
     match measure {
         Errors | ErrorRate => vec![Errors, ErrorRate, PeakErrors],
         Unanswered => vec![Unanswered, Errors, ErrorRate, PeakErrors],
         Lost => vec![Lost, Delivered],
+        FailedChecks => vec![FailedChecks, Checks],
         other => vec![other],
     }
 }
@@ -38,8 +41,15 @@ pub(super) fn stance(plan: &Plan, metric: AnyMetric) -> Stance {
         }
         AnyMetric::Run(_) => vec![metric],
     };
+    // A check belongs to one operation, so a condition usually names that.
+    let of_phase = |metric: AnyMetric| match metric {
+        AnyMetric::Phase(phase, _, measure) if measure.topic() == Topic::Checks => {
+            AnyMetric::Phase(phase, Part::Whole, measure)
+        }
+        other => other,
+    };
     let stances = conditions(plan)
-        .filter(|(one, ..)| metrics.contains(one))
+        .filter(|(one, ..)| metrics.contains(one) || metrics.contains(&of_phase(*one)))
         .map(|(one, comparison, _)| match bounds(one, comparison) {
             true => Stance::Limited,
             false => Stance::Expected,

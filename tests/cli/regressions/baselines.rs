@@ -41,6 +41,28 @@ fn a_change_within_the_scatter_between_seeds_is_no_regression() {
 }
 
 #[test]
+fn a_workload_with_several_clients_is_compared_without_a_tolerance() {
+    let place = Place::with_baseline(&ZIPFIAN.replace("pipeline: 16", "clients: 4"), "");
+    let verdict = |options: &str| {
+        let line = format!("workload.yaml --baseline base --out new{options}");
+        failed(&place, &line)
+    };
+    assert_eq!(verdict(""), "");
+    assert!(verdict(" --capacity 40kb").contains("mix.hit_ratio"));
+}
+
+#[test]
+fn a_failed_check_of_a_reply_fails_the_gate_unless_an_objective_allows_it() {
+    let place = Place::with(
+        "keys: 1\nphases: [ mix: { operations: { limit: { send: 'INCR {key}', check: '<= 10' } }, count: 100 } ]",
+    );
+    let with = |objective: &str| failed(&place, &format!("workload.yaml --objective {objective}"));
+    assert_eq!(with("errors==0"), "mix.failed_checks");
+    assert_eq!(with("mix.limit.failed_checks<=90"), "");
+    assert_eq!(with("checks>=10%"), "");
+}
+
+#[test]
 fn the_mean_of_the_repetitions_is_judged() {
     let place = Place::with_baseline(&format!("{ZIPFIAN}repeat: 4"), "");
     with_more_hits(&place, 60);
@@ -143,11 +165,11 @@ fn a_baseline_is_not_run_again_with_a_directive_that_the_workload_lacks() {
 #[test]
 fn a_gate_lists_what_it_has_not_compared() {
     let place = Place::with_baseline(&ZIPFIAN.replace("nominal_rate: 50/s", "clock: real"), "");
-    let result = gate(&place, "base --baseline base --tolerance evicted_keys=1%");
+    let result = gate(&place, "base --baseline base");
     assert_eq!(result["not_compared"][0]["reason"], "varies");
     let notes = result["notes"].to_string();
     assert!(
-        notes.contains("Not compared: `mix.hit_ratio` and `bytes_per_key` (varies"),
+        notes.contains("Not compared: `server.evicted_keys` (varies"),
         "{notes}"
     );
     let compared = result["exact"]

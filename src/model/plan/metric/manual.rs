@@ -66,7 +66,7 @@ mod tests {
             let only = if measure.is_in_expressions() {
                 ""
             } else {
-                " (baseline only)"
+                " (not in conditions)"
             };
             let definition = measure.definition();
             (format!("`{}`{only}", definition.name), definition)

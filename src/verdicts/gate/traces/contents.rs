@@ -60,7 +60,7 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>) -> Vec<Change> {
 fn one_slot(pair: &Pair<'_>) -> Option<Change> {
     let keys = pair.both(|one| one.sent.keys_in_one_slot());
     let verdict = if pair.before.sent.has_other_slots {
-        Verdict::Inconclusive
+        Verdict::Failed
     } else {
         Verdict::Harmless
     };

@@ -69,16 +69,13 @@ fn a_tag_that_puts_a_pattern_into_one_slot_is_noticed() {
     let with = |name: &str| tests(&"SET N a EX 60; GET N".replace('N', name));
     let sentence =
         "`{user}:*`: a hash tag puts all keys into one slot, and so on one master of a cluster";
-    assert_eq!(
-        gate(&with("user:#"), &with("{user}:#")),
-        format!("?{sentence}")
-    );
+    assert_eq!(gate(&with("user:#"), &with("{user}:#")), sentence);
     assert_eq!(gate(&with("user:#"), &with("user:{#}")), "");
     assert_eq!(gate(&with("{user}:#"), &with("{user}:#")), "");
     let traces = ["user:#", "{user}:#"].map(|name| log(&with(name)));
     assert_eq!(
-        objections(traces, &["keys_in_one_slot=0".to_owned()]),
-        [sentence]
+        objections(traces, &["keys_in_one_slot=12".to_owned()]),
+        [""; 0]
     );
 }
 
