@@ -8,6 +8,7 @@ use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_verdicts::findings::sizes::has_sizes;
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::gate::exact::is_simulated;
+use cachebench_workload::eviction::default_server;
 
 const OF_THE_EMBEDDED_SERVER: &str = "These sizes are the embedded server's own, and Redis can need far more memory; \
     `--memory-like redis-8.8` counts as Redis does.";
@@ -27,8 +28,14 @@ pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
         };
     }
     let is_own = |variant: &VariantRecord| {
-        super::sampled_lru::directive(recording, variant, MEMORY_LIKE)
-            .is_none_or(|like| like == "none")
+        match super::sampled_lru::directive(recording, variant, MEMORY_LIKE) {
+            Some(like) => like == "none",
+            // The configuration in a recording is that of the first variant.
+            None => {
+                default_server(recording.plan_of(&variant.label))
+                    == default_server(recording.first_plan())
+            }
+        }
     };
     let is_embedded =
         |variant: &&VariantRecord| recording.server_of(&variant.label).name == "cachebench";
@@ -77,6 +84,14 @@ pub(super) fn sections(recording: &Recording, headline: &Headline) -> [Section; 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_size_in_bytes_beside_one_in_keys_is_that_of_a_real_server() {
+        let mut recording = cachebench_model::recording::fixture::lru_flood();
+        assert_eq!(note(&recording), Some(OF_THE_EMBEDDED_SERVER));
+        recording.experiment.variants[1].plan.capacity = Capacity::Bytes(6 << 20);
+        assert_eq!(note(&recording), None);
+    }
 
     #[test]
     fn a_calibrated_limit_is_no_size_in_bytes() {

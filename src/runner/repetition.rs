@@ -159,7 +159,7 @@ impl Run<'_> {
         // All variants get the same seed in the same repetition, so that they differ only in their directives.
         let seed = derive(self.plan.seed, &[SERVER_DRAWS, u64::from(number)]);
         let target = self.plan.cache_target();
-        let mut server = self.launch(&target, directives.clone(), seed)?;
+        let mut server = self.launch(&target, directives, seed)?;
         (server.list_keys(key_names::of(self.plan, self.traces), self.interrupt))
             .and_then(|()| self.guard(&mut server))
             .map_err(|error| self.stop(error))?;
@@ -174,7 +174,9 @@ impl Run<'_> {
             self.servers.insert(self.target, described);
             let untold = server.missing_data().map_err(|error| self.stop(error))?;
             self.warn(untold);
-        } else if target.is_spawned() || cachebench_targets::has_memory_like(&directives) {
+        } else if target.is_spawned()
+            || target.is_embedded() && cachebench_targets::has_memory_like(self.plan)
+        {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
             (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }

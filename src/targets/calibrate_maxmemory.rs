@@ -331,7 +331,7 @@ impl Trial<'_> {
 
     /// Whether the buffers of connections and the histograms of commands count towards `maxmemory`.
     fn counts_overhead(&self) -> bool {
-        !self.plan.cache_target().is_embedded() || super::has_memory_like(&self.plan.directives)
+        !self.plan.cache_target().is_embedded() || super::has_memory_like(self.plan)
     }
 
     /// Starts a server with the directives of the variant and the given `maxmemory` setting.

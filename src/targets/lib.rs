@@ -114,6 +114,7 @@ use cachebench_model::plan::{
 use cachebench_model::recording::records::Server;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::system::{CpuQuota, ProcessTree};
+use cachebench_workload::eviction::default_server;
 use cachebench_workload::permission::{GivenIn, leaves_server_as_it_is, refusal_message};
 pub use cpu_times::CpuTimes;
 use delete_keys::Clearing;
@@ -266,12 +267,12 @@ pub fn name(target: &Target) -> String {
     target.name()
 }
 
-/// Whether an embedded server with these directives counts memory as a real one does.
-pub fn has_memory_like(directives: &[Directive]) -> bool {
-    directives
-        .iter()
-        .rfind(|one| one.name == "memory-like")
-        .is_some_and(|one| one.value != "none")
+/// Whether the embedded server of `plan` counts memory as a real one does.
+pub fn has_memory_like(plan: &Plan) -> bool {
+    match plan.directive(MEMORY_LIKE) {
+        Some(server) => server != "none",
+        None => default_server(plan) != ServerMemory::Embedded,
+    }
 }
 
 impl RunningTarget {
@@ -669,7 +670,7 @@ impl RunningTarget {
     ) -> Result<RunningTarget, TargetError> {
         let timeout = plan.timeouts.connect;
         let mut defaults: Vec<Directive> = room_for_clients(plan).collect();
-        let server = cachebench_workload::eviction::default_server(plan);
+        let server = default_server(plan);
         if target.is_embedded() && server != ServerMemory::Embedded {
             defaults.push(Directive::new(MEMORY_LIKE, server.name()));
         }

@@ -6,21 +6,24 @@ use super::NEVER_STORED;
 use cachebench_sizing::details::KeySpaceName;
 use cachebench_sizing::model::Model;
 
+/// These have a meaning in a workload, as `latency` has in `today.latency.p99`.
+const RESERVED: [&str; 4] = ["all", NEVER_STORED, "latency", "delivery"];
+
 /// Returns the key space of each pattern of `model`.
 pub fn of(model: &Model, keeps_words: bool) -> Vec<KeySpaceName> {
-    let mut taken = BTreeSet::from(["all".to_owned(), NEVER_STORED.to_owned()]);
-    let names = model
-        .patterns
-        .iter()
-        .zip(1..)
-        .map(|(one, number)| KeySpaceName {
-            name: match keeps_words {
-                true => with_words(&one.name, &mut taken),
-                false => format!("keys{number}"),
-            },
-            pattern: one.name.clone(),
-        });
-    names.collect()
+    let patterns: Vec<&str> = model.patterns.iter().map(|own| own.name.as_str()).collect();
+    let names = if keeps_words {
+        with_words(&patterns)
+    } else {
+        (1..=patterns.len())
+            .map(|number| format!("keys{number}"))
+            .collect()
+    };
+    let named = |(name, pattern): (String, &str)| KeySpaceName {
+        name,
+        pattern: pattern.to_owned(),
+    };
+    names.into_iter().zip(patterns).map(named).collect()
 }
 
 /// The name of a key space for a pattern, such as `user-cart` for `user:*:cart`.
@@ -36,12 +39,34 @@ pub(crate) fn words(pattern: &str) -> String {
     name
 }
 
-/// Returns a name for the key space of a pattern that is not `taken` yet.
-fn with_words(pattern: &str, taken: &mut BTreeSet<String>) -> String {
-    let base = words(pattern);
-    let numbered = (2..).map(|number| format!("{base}-{number}"));
-    let mut names = std::iter::once(base.clone()).chain(numbered);
+/// Returns a different name for each of the `patterns`.
+fn with_words(patterns: &[&str]) -> Vec<String> {
+    // The keys of the space `user` match `user:*`, so no other pattern may get that name.
+    let is_plain = |pattern: &str| pattern == format!("{}:*", words(pattern));
+    let mut order: Vec<usize> = (0..patterns.len()).collect();
+    order.sort_by_key(|index| !is_plain(patterns[*index]));
+    let mut taken = BTreeSet::from(RESERVED.map(str::to_owned));
+    let mut names = vec![String::new(); patterns.len()];
+    for index in order {
+        let base = words(patterns[index]);
+        let numbered = (2..).map(|number| format!("{base}-{number}"));
+        let mut candidates = std::iter::once(base.clone()).chain(numbered);
+        names[index] = candidates
+            .find(|name| taken.insert(name.clone()))
+            .unwrap_or_default();
+    }
     names
-        .find(|name| taken.insert(name.clone()))
-        .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_goes_to_the_pattern_that_it_stands_for_and_hides_no_metric() {
+        assert_eq!(
+            with_words(&["user-*", "User:*", "user:*", "latency:*"]),
+            ["user-2", "user-3", "user", "latency-2"]
+        );
+    }
 }

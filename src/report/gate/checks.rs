@@ -14,10 +14,7 @@ pub(super) struct Worded {
     pub(super) change: Option<Change>,
 }
 
-pub(super) fn worded(
-    all: &[checks::Check<'_>],
-    results: &Results<'_>,
-) -> Vec<Worded> {
+pub(super) fn worded(all: &[checks::Check<'_>], results: &Results<'_>) -> Vec<Worded> {
     let run = results
         .recording
         .or(results.whole_runs.and_then(|runs| runs.candidate.as_ref()));

@@ -63,6 +63,26 @@ fn a_failed_check_of_a_reply_fails_the_gate_unless_an_objective_allows_it() {
 }
 
 #[test]
+fn the_order_of_a_list_changes_no_result() {
+    let place = Place::with(
+        "keys: 2000\nvalues: 1kb\nphases: [ read: { keys: zipfian, on_miss: set, count: 2000, pipeline: 16 } ]",
+    );
+    place.must_end(
+        0,
+        "run workload.yaml --capacity 1100kb,1200kb --quiet --out base",
+    );
+    let result = gate(
+        &place,
+        "workload.yaml --capacity 1200kb,1100kb --baseline base --out new",
+    );
+    let rows = result["exact"].as_array().unwrap();
+    assert!(rows.len() >= 6);
+    for row in rows {
+        assert_eq!(row["baseline"], row["candidate"], "{row}");
+    }
+}
+
+#[test]
 fn the_mean_of_the_repetitions_is_judged() {
     let place = Place::with_baseline(&format!("{ZIPFIAN}repeat: 4"), "");
     with_more_hits(&place, 60);
