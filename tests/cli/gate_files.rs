@@ -61,13 +61,9 @@ fn junit_is_red_exactly_if_the_exit_code_is_not_zero() {
         interrupted.to_string(),
     )
     .unwrap();
-    place.must_end(
-        0,
-        "run workload.yaml --quiet --out real --set target.embedded.clock=real",
-    );
     for (code, options) in [
         (0, "base --baseline base"),
-        (0, "base --baseline real --objective errors==0"),
+        (0, "base --baseline base --tolerance survivors=1%"),
         (
             1,
             "base --baseline base --markdown workload.yaml/verdict.md",
@@ -81,7 +77,7 @@ fn junit_is_red_exactly_if_the_exit_code_is_not_zero() {
         (2, "base --baseline base --out base"),
         (2, "base --no-such-option"),
         (3, "base --objective hit_ratio<1%"),
-        (4, "base --baseline real --objective errors==0 --strict"),
+        (4, "base --baseline base --tolerance survivors=1% --strict"),
         (130, "interrupted.json --objective errors==0"),
     ] {
         fs::write(place.folder().join("gate.xml"), GREEN).unwrap();

@@ -16,6 +16,8 @@ use cachebench_workload::tolerance::Amount;
 pub(crate) const SEEDS_MIN: usize = 3;
 /// Two single runs can differ by this many standard deviations, which is three of those that their difference has.
 const DEVIATIONS: f64 = 4.2;
+/// The buffers of a few connections, which may or may not be open when the memory is sampled.
+const BUFFER_BYTES: f64 = 65_536.0;
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats. This is twice as
 /// much.
 pub const SPEED_DRIFT: f64 = 0.3;
@@ -168,7 +170,8 @@ impl<'a> Measured<'a> {
         let wide = chance::wide_margin(selector, variants, self.values, ERRORS_BETWEEN_RUNS);
         let error = self.counting_error();
         let usual = error.map_or(wide, |error| ERRORS_WITH_SAME_REQUESTS * error);
-        let usual = usual.max(calibration::margin(selector, self.sides).unwrap_or(0.0));
+        let margins = [calibration::margin(selector, self.sides), self.buffers()];
+        let usual = margins.into_iter().flatten().fold(usual, f64::max);
         let interval = self.interval();
         let (measured, chance) = match (self.measured_variation(), interval) {
             (Some(deviation), None) => (DEVIATIONS * deviation, 0.0),
@@ -184,6 +187,18 @@ impl<'a> Measured<'a> {
             chance: if has_overlap { f64::INFINITY } else { chance },
         };
         self.compare_with(0.0, evidence)
+    }
+
+    /// By how much the buffers of connections alone can change a figure of the server's memory.
+    fn buffers(&self) -> Option<f64> {
+        match self.metric.selector {
+            Selector::Run(RunMeasure::UsedMemory | RunMeasure::FinalMemory) => Some(BUFFER_BYTES),
+            Selector::Run(RunMeasure::BytesPerKey) => {
+                let all = Selector::Run(RunMeasure::FinalMemory).value(self.sides[0].variant)?;
+                Some(self.values[0] * BUFFER_BYTES / all)
+            }
+            _ => None,
+        }
     }
 
     /// Like [`Self::compare`], for a caller that has its own evidence.

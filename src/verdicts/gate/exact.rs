@@ -550,37 +550,44 @@ mod tests {
         assert_eq!(failed(&decide(&baseline, &candidate, &[])).len(), 11);
     }
 
+    fn compared(
+        baseline: &Recording,
+        candidate: &Recording,
+        tolerances: &[Allowance],
+    ) -> Vec<String> {
+        let gates = decide(baseline, candidate, tolerances).into_iter();
+        gates.map(|gate| gate.figure).collect()
+    }
+
     /// A simulation counts other memory than a server, or none.
     #[test]
-    fn a_server_and_a_simulation_are_compared_only_with_a_tolerance() {
-        let (server, mut simulation) = (lru_flood(), lru_flood());
+    fn a_server_and_a_simulation_are_not_compared_in_memory() {
+        let server = cache(ClockKind::Virtual, 13_000, 1000, 5_000_000);
+        let mut simulation = server.clone();
         SIMULATED.clone_into(&mut simulation.server.target);
-        assert!(decide(&simulation, &server, &[]).is_empty());
+        assert_eq!(compared(&simulation, &server, &[]), ["mix.hit_ratio"]);
         let tolerances = ["bytes_per_key", "evicted_keys"].map(|name| tolerance(name, 1e9));
-        let gates = decide(&simulation, &server, &tolerances);
-        assert!(
-            gates
-                .iter()
-                .all(|gate| gate.figure == "server.evicted_keys")
-                && gates.len() == 6
+        assert_eq!(
+            compared(&simulation, &server, &tolerances),
+            ["mix.hit_ratio", "server.evicted_keys"]
         );
-        assert_eq!(decide(&simulation, &simulation, &[]).len(), 11 * 6);
+        let has_evictions =
+            |run: &Recording| compared(run, run, &[]).contains(&"server.evicted_keys".to_owned());
+        assert!(has_evictions(&simulation));
         let configuration = &mut simulation.server.configuration;
         configuration.insert(SAMPLE.to_owned(), "10%".to_owned());
-        assert!(decide(&simulation, &simulation, &[]).is_empty());
+        assert!(!has_evictions(&simulation));
     }
 
     #[test]
-    fn random_metrics_are_compared_only_with_a_tolerance() {
-        let mut real = zipf_read();
-        for own in real.experiment.plans_mut() {
-            own.target = Target::Embedded {
-                clock: ClockKind::Real,
-            };
-        }
-        assert!(decide(&real, &real, &[]).is_empty());
+    fn evictions_that_vary_are_compared_only_with_a_tolerance() {
+        let real = cache(ClockKind::Real, 13_000, 1000, 5_000_000);
+        assert_eq!(
+            compared(&real, &real, &[]),
+            ["mix.hit_ratio", "bytes_per_key", "final_memory"]
+        );
         let tolerance = tolerance("evicted_keys", 10.0);
-        assert_eq!(decide(&real, &real, &[tolerance]).len(), 1);
+        assert!(compared(&real, &real, &[tolerance]).contains(&"server.evicted_keys".to_owned()));
         assert!(
             nondeterminism_reason(&real)
                 .unwrap()

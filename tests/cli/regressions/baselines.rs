@@ -220,9 +220,12 @@ fn an_earlier_release_excuses_no_more_than_it_can_explain() {
     let place = Place::with(
         "phases: [ replay: { file: app.log, format: monitor, on_miss: nothing, speed: as_fast_as_possible } ]",
     );
-    let log = [r#""SET" "session:1" "x""#, r#""GET" "session:1""#]
-        .map(|command| format!("1700000000.000000 [0 127.0.0.1:5000] {command}\n"));
-    std::fs::write(place.folder().join("app.log"), log.concat()).unwrap();
+    let writes = (1..10).map(|key| format!(r#""SET" "session:{key}" "x""#));
+    let log: String = writes
+        .chain([r#""GET" "session:1""#.to_owned()])
+        .map(|command| format!("1700000000.000000 [0 127.0.0.1:5000] {command}\n"))
+        .collect();
+    std::fs::write(place.folder().join("app.log"), log).unwrap();
     place.must_end(
         0,
         &format!("run workload.yaml --quiet --out base {}", proxy.with(equal)),
