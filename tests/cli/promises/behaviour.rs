@@ -76,9 +76,11 @@ fn unchanged_workloads_pass_with_the_baselines_of_each_release() {
     for (workload, baselines) in baselines {
         let folder = tempfile::tempdir().unwrap();
         run(&format!("run {workload} --out OUT"), folder.path()).must_be(0, &[]);
-        // This workload has refused writes, which fail every gate unless an objective allows them.
+        // Refused writes and failed checks fail every gate unless an objective allows them.
         let objective = if workload.contains("22f2b95") {
             "--objective mix.error_rate<20%"
+        } else if workload.contains("checks") {
+            "--objective mix.failed_checks<=23"
         } else {
             ""
         };
