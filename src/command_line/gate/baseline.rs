@@ -1,5 +1,5 @@
-//! Compares a run with a stored baseline. Where chance or another release may be the cause of a difference, further runs find
-//! out.
+//! Compares a run with a stored baseline. If chance or another release of cachebench could explain a difference, it runs the workload
+//! again to check that.
 
 use super::{old_baseline, unmeasured};
 use crate::command_line::terminal::long_step::LongStep;

@@ -14,7 +14,7 @@ use cachebench_workload::tolerance::Amount;
 
 /// Two seeds give the same difference too often by chance.
 pub(crate) const SEEDS_MIN: usize = 3;
-/// Two single runs can differ by this many standard deviations, which is three of those that their difference has.
+/// Two single runs may differ by this many standard deviations of one run. That is three standard deviations of their difference.
 const DEVIATIONS: f64 = 4.2;
 /// The buffers of a few connections, which may or may not be open when the memory is sampled.
 const BUFFER_BYTES: f64 = 65_536.0;
@@ -161,9 +161,8 @@ impl<'a> Measured<'a> {
         compared
     }
 
-    /// Decides for a gate whether a metric that varies between runs is worse, although the user has given no tolerance. A change
-    /// passes if it is usual for two runs with the same requests. A larger one is unclear until it exceeds the measured variation or,
-    /// where none was measured, the wide margin.
+    /// Compares a metric that varies between runs and has no tolerance. A change within the usual noise passes. A larger one fails if it
+    /// exceeds the measured variation. If that was not measured, it fails beyond `chance::wide_margin`, and is inconclusive below.
     pub fn compare_varying(&self) -> Compared {
         let selector = self.metric.selector;
         let variants = self.sides.map(|side| side.variant);
@@ -412,7 +411,7 @@ impl<'a> Measured<'a> {
             .or_else(|| stored_variation(before, selector))
     }
 
-    /// Like [`Self::measured_variation`], but a stored one counts only for results that repeat exactly.
+    /// The standard deviation between seeds. One that an earlier gate has stored is used only if the results are deterministic.
     pub(crate) fn variation(&self) -> Option<f64> {
         if self.is_exact() {
             return self.measured_variation();

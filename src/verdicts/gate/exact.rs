@@ -282,8 +282,7 @@ pub(super) fn telling<'a>(gates: &'a [FigureGate], runs: [&Recording; 2]) -> Vec
     gates.iter().filter(is_telling).collect()
 }
 
-/// Whether `gate` is a hit ratio with a tolerance, and its baseline is a single run with random evictions, so that identical runs can
-/// differ by more than that.
+/// Whether chance alone can exceed the tolerance of this hit ratio, because the baseline is a single run with random evictions.
 pub fn lacks_repetitions(gate: &FigureGate, baseline: &Recording) -> bool {
     let mut variants = baseline.variants.iter();
     let has_evicted_once = variants.any(|variant| {

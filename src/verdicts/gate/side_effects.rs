@@ -11,42 +11,47 @@ use cachebench_workload::tolerance::Allowance;
 /// The most that the hash tables of the keys and of their TTLs take for each key. They keep their size if a few keys go.
 const TABLE_BYTES_PER_KEY: f64 = 32.0;
 
-/// Lets the failed `gates` pass that only show a side effect. A figure with a tolerance of its own is judged by that.
+/// Passes the failed `gates` whose change is only a side effect. A figure with a tolerance of its own is judged by that.
 pub(super) fn excuse(gates: &mut [FigureGate], runs: [&Recording; 2], allowances: &[Allowance]) {
     let [baseline, candidate] = runs;
     let retraced = changes::phases_with_other_trace(baseline, candidate);
     for (first, other) in matching_variants(baseline, candidate) {
-        let own = || gates.iter().filter(|one| one.variant == other);
-        let has_more_misses = own().any(|one| {
-            let metric = one.figure.metric;
+        let own = || gates.iter().filter(|compared| compared.variant == other);
+        let has_more_misses = own().any(|compared| {
+            let metric = compared.figure.metric;
             matches!(
                 metric,
                 AnyMetric::Phase(_, Part::Whole, PhaseMeasure::HitRatio)
-            ) && one.gate.worse_by > 0.0
+            ) && compared.gate.worse_by > 0.0
         });
         // With the same reads, hits and misses say what the hit ratio says, although their variation between seeds is another.
         let usual: Vec<AnyMetric> = own()
-            .filter(|one| one.difference == Difference::Within(Margin::Variation))
-            .filter(|one| one.figure.measure_in(&retraced).is_none())
-            .map(|one| one.figure.metric)
+            .filter(|compared| compared.difference == Difference::Within(Margin::Variation))
+            .filter(|compared| compared.figure.measure_in(&retraced).is_none())
+            .map(|compared| compared.figure.metric)
             .collect();
         let shared = shared_bytes(&baseline.variants[first], &candidate.variants[other]);
-        for one in gates.iter_mut().filter(|one| one.variant == other) {
-            let is_side_effect = match (one.figure.metric, one.figure.leader()) {
+        for compared in gates
+            .iter_mut()
+            .filter(|compared| compared.variant == other)
+        {
+            let is_side_effect = match (compared.figure.metric, compared.figure.leader()) {
                 (_, leader @ AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)) => {
                     usual.contains(&leader)
                 }
                 // Each refill of a full cache evicts a key.
                 (AnyMetric::Run(RunMeasure::EvictedKeys), _) => has_more_misses,
-                (AnyMetric::Run(RunMeasure::BytesPerKey), _) => Some(one.gate.worse_by) <= shared,
+                (AnyMetric::Run(RunMeasure::BytesPerKey), _) => {
+                    Some(compared.gate.worse_by) <= shared
+                }
                 _ => false,
             };
             if is_side_effect
-                && one.difference == Difference::Worse
-                && one.figure.tolerance(allowances).is_none()
+                && compared.difference == Difference::Worse
+                && compared.figure.tolerance(allowances).is_none()
             {
-                one.difference = Difference::Within(Margin::SideEffect);
-                one.gate.held = true;
+                compared.difference = Difference::Within(Margin::SideEffect);
+                compared.gate.held = true;
             }
         }
     }
