@@ -199,7 +199,7 @@ fn fitted_to(experiment: &Experiment, hit_ratio: f64, bytes: u64) -> String {
     )
 }
 
-/// What the exponents of the variants mean; `None` if it has other distributions.
+/// Explains the Zipf exponent of each variant in words; `None` if the keys have another distribution.
 fn popularity(experiment: &Experiment) -> Option<String> {
     let (keys, mut exponents) = (experiment.first().keys.count, Vec::new());
     for own in experiment.plans() {

@@ -242,7 +242,7 @@ struct Run<'a> {
     experiment: &'a Experiment,
     /// The plan of the current variant.
     plan: &'a Plan,
-    /// The index of its target among the compared ones, or 0.
+    /// The index of the current variant's target in `compare`; 0 if targets are not compared.
     target: usize,
     traces: &'a Traces,
     observer: Audience<'a>,

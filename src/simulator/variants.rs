@@ -191,7 +191,7 @@ pub fn of_workload(
         .collect()
 }
 
-/// Returns the caches that the simulation in `recording` has had for the variants of one of its loads.
+/// Returns the policy and size with which `recording` simulated each of these variants, which all send the same requests.
 /// Gives their plans the rate that this release assumes for them. Where no real server's memory was counted, that of `current` is.
 ///
 /// # Errors

@@ -110,7 +110,7 @@ pub enum ReadError {
         /// The message of the JSON parser.
         detail: String,
     },
-    /// The same in a file of an earlier version, whose positions are lost in the migration.
+    /// A file of an earlier version is corrupt. The migration loses line numbers, so the error names a part of the file instead.
     #[error("{path} is corrupt {part}: {detail}; copy it again, or run the workload again")]
     DamagedPart {
         /// The path of the file.

@@ -62,7 +62,7 @@ pub(super) fn repeatable_plan(
     Ok(recording.experiment.clone())
 }
 
-/// Returns why `plan`, which comes from `recording`, is not run again. `untrusted` names what a variant must not use.
+/// Checks that the stored workload of `recording` may be run again, and returns the reason if not. `untrusted` names what it must not use.
 pub(super) fn check_repeatable(
     recording: &Recording,
     experiment: &Experiment,

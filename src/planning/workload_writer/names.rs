@@ -6,7 +6,7 @@ use super::NEVER_STORED;
 use cachebench_sizing::details::KeySpaceName;
 use cachebench_sizing::model::Model;
 
-/// These have a meaning in a workload, as `latency` has in `today.latency.p99`.
+/// Names that a key space cannot have, because a workload already uses them, such as `latency` in `today.latency.p99`.
 const RESERVED: [&str; 4] = ["all", NEVER_STORED, "latency", "delivery"];
 
 /// Returns the key space of each pattern of `model`.
