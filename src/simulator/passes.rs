@@ -7,7 +7,7 @@ use super::key_sampling::KeySampling;
 use super::value_sizes::ValueSizes;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
 use super::{by_phase, bytes_of, executing_caches, reading};
-use cachebench_model::plan::{Experiment, Plan, Space};
+use cachebench_model::plan::{Directive, Experiment, Plan, Space};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
 
@@ -81,7 +81,6 @@ impl Passes<'_> {
     fn executes(&self) -> bool {
         let (_, is_in_bytes) = bytes_of(self.settings);
         reading::executes(self.experiment.first(), is_in_bytes)
-            || is_in_bytes && reading::compares_encodings(self.experiment)
     }
 
     fn server(&self, index: usize) -> Option<ServerMemory> {
@@ -91,9 +90,24 @@ impl Passes<'_> {
         }
     }
 
+    /// The directives that decide how much memory the collections of a cache take.
+    fn encodings(&self, index: usize) -> Vec<&Directive> {
+        let directives = &self.experiment.plan(index).directives;
+        directives
+            .iter()
+            .filter(|directive| Directive::limits_encoding(&directive.name))
+            .collect()
+    }
+
     /// The indices of all caches that share a pass with the cache `leader`.
     fn members(&self, leader: usize) -> Vec<usize> {
-        let needs = |index: usize| (self.server(index), self.rates.get(index));
+        let needs = |index: usize| {
+            (
+                self.server(index),
+                self.encodings(index),
+                self.rates.get(index),
+            )
+        };
         (0..self.settings.len())
             .filter(|index| needs(*index) == needs(leader))
             .collect()

@@ -5,8 +5,7 @@
 
 use super::key_effects::{KeyEffects, has_written_conditions};
 use super::key_forms::KeyForms;
-use cachebench_model::plan::Experiment;
-use cachebench_model::plan::{Directive, MEMORY_LIKE, Plan};
+use cachebench_model::plan::Plan;
 
 /// Whether `plan` replays a log of commands.
 pub(super) fn has_log(plan: &Plan) -> bool {
@@ -21,12 +20,4 @@ pub(super) fn executes(plan: &Plan, is_in_bytes: bool) -> bool {
     }
     let omissions = KeyEffects::of(plan, None).omissions;
     omissions.conditions || omissions.partial_reads || is_in_bytes && omissions.growth
-}
-
-/// Whether the same collections take other memory in some variants. Only caches that execute commands tell that apart.
-pub(super) fn compares_encodings(experiment: &Experiment) -> bool {
-    let mut compared = experiment.compared_directives();
-    let effects = KeyEffects::of(experiment.first(), None);
-    compared.any(|own| Directive::limits_encoding(&own.name) || own.name == MEMORY_LIKE)
-        && effects.created().any(|key| key.type_name != "string")
 }

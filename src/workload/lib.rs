@@ -221,9 +221,10 @@ impl Loader {
             needs_real_clock: false,
         };
         let (mut plans, is_printable) = self.plans(&tree, &setup)?;
-        // With a virtual clock, a variant would have other threads and pauses than those with which it is compared.
+        // With a virtual clock, a variant would have other threads and pauses than those with which it is compared. A
+        // simulation has neither.
         let clocks = || plans.iter().map(|plan| plan.target.has_virtual_clock());
-        if clocks().min() != clocks().max() {
+        if !changes.is_simulated && clocks().min() != clocks().max() {
             setup.needs_real_clock = true;
             (plans, _) = self.plans(&tree, &setup)?;
         }

@@ -56,6 +56,30 @@ fn a_list_of_value_sizes_is_compared() {
 }
 
 #[test]
+fn a_compared_variant_is_simulated_as_it_is_alone() {
+    let place = Place::with(
+        "keys: { count: 2000, type: hash, elements: 10 }
+values: 20b
+capacity: 1200kb
+phases: [ read: { name: day, keys: zipfian, on_miss: set, ttl: 1s, count: 10k } ]",
+    );
+    let hits = |options: &str| -> Vec<u64> {
+        let found = output(&place, &format!("simulate workload.yaml {options}"));
+        let variants = found["metrics"].as_object().unwrap().values();
+        let hits = variants.map(|metrics| metrics["day.hits"].as_f64().unwrap() as u64);
+        hits.collect()
+    };
+    let limit = "hash-max-listpack-entries";
+    let alone = [128, 4].map(|most| hits(&format!("--set target.embedded.{limit}={most}"))[0]);
+    assert_ne!(alone[0], alone[1]);
+    assert_eq!(hits(&format!("--set compare.{limit}=[128,4]")), alone);
+    assert_eq!(
+        hits("--set compare.target=[embedded,spawn:redis-server]")[0],
+        hits("")[0]
+    );
+}
+
+#[test]
 fn redis_and_memcached_each_count_their_own_memory_in_a_comparison() {
     let place = Place::with(
         "keys: { item: { count: 20k, rate: 2k/s, values: 1kb } }
