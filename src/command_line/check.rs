@@ -175,6 +175,11 @@ fn with_traces(mut experiment: Experiment, traces: &Traces) -> anyhow::Result<Ch
     let advice = flushes
         .into_iter()
         .chain(warnings(&experiment))
+        .chain(
+            cachebench_workload::omissions(&experiment)
+                .into_iter()
+                .map(|omission| omission.text),
+        )
         .chain(cachebench_targets::missing_policies(&experiment))
         .chain(look.remarks)
         .chain(too_large)

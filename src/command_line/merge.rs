@@ -161,7 +161,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     }
     whole.merged = merged;
     whole.sum_up_warnings();
-    whole.expectations = expectations::verdicts(&whole.experiment, &whole.variants);
+    expectations::judge(&mut whole);
     let folder = runs::folder(arguments.out.as_deref(), &whole.first_plan().name);
     let common = provenances.into_iter().reduce(|all, one| all.common(&one));
     let saved = runs::save_all(

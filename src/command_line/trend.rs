@@ -87,7 +87,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
     let written = Written::at(folder.unwrap_or(Path::new("."))).and(|| files);
-    history.figures.files = written.paths();
+    history.files = written.paths();
     let document = &describe(&history, None);
     publish(
         arguments.format.into(),

@@ -25,7 +25,11 @@ impl KeyHistory {
     #[must_use]
     pub(crate) fn empty_like(&self, count: u64) -> Self {
         Self {
-            accesses: self.accesses.as_ref().map(|_| AccessTimes::new(count)),
+            accesses: self.accesses.as_ref().map(|own| {
+                let mut accesses = AccessTimes::new(count);
+                accesses.has_flood_begun = own.has_flood_begun;
+                accesses
+            }),
             acked_writes: self
                 .acked_writes
                 .as_ref()

@@ -62,7 +62,7 @@ impl Plan {
         if has_own || self.following.source == SurvivalSource::Declined {
             return;
         }
-        let Some(flood) = self.phases.iter().position(|phase| phase.is_flood) else {
+        let Some(flood) = self.first_flood() else {
             return;
         };
         let earlier = self.phases[..flood].iter().filter_map(Phase::load);
@@ -91,7 +91,22 @@ impl Plan {
         } else {
             above
         };
-        for (name, keys) in [("read", read), ("unread", unread), ("flooded", flooded)] {
+        // Random reads leave out keys of their range, so only the run can tell which keys were read.
+        let mut reading = earlier.clone().filter(|load| load.reads());
+        let is_drawn = !self.phases[flood].beside
+            && !read.is_empty()
+            && !reading.any(|load| load.keys == read && load.takes_each_key());
+        let is_observed = is_drawn && !written.is_empty();
+        let groups = [
+            ("read", read, is_observed.then_some(true)),
+            (
+                "unread",
+                if is_observed { written } else { unread },
+                is_observed.then_some(false),
+            ),
+            ("flooded", flooded, None),
+        ];
+        for (name, keys, was_read) in groups {
             let groups = &mut self.survival.groups;
             // Key spaces have groups and better names already.
             let spaces = || self.keys.spaces.iter().map(|space| &space.keys);
@@ -99,13 +114,14 @@ impl Plan {
                 && spaces().any(|own| own.end == keys.end);
             if !keys.is_empty()
                 && !is_whole
-                && groups
-                    .iter()
-                    .all(|group| group.name != name && group.keys != keys)
+                && groups.iter().all(|group| {
+                    group.name != name && (group.keys != keys || group.was_read != was_read)
+                })
             {
                 groups.push(Group {
                     name: name.to_owned(),
                     keys,
+                    was_read,
                 });
                 self.following.implied_groups += 1;
             }

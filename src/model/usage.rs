@@ -71,6 +71,26 @@ impl PatternUsage {
     }
 }
 
+/// What a command does to the keys of a pattern. Commands with the same effect can replace each other, as UNLINK can replace DEL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Effect {
+    /// It removes a key or a named element.
+    Invalidation,
+    /// It cuts a collection to a length or an age.
+    Trim,
+    /// It restarts the TTL of a key that has been used since it got its TTL.
+    Renewal,
+    /// It sets the TTL of a field.
+    FieldTtl,
+    /// It changes a counter, or replaces a value that is as short as a version number.
+    Bump,
+    /// It stores a value or elements.
+    Write,
+}
+
+/// The calls of each command with each effect.
+pub type Effects = BTreeMap<(Effect, &'static str), u64>;
+
 /// The commands that have named keys of a pattern.
 #[derive(Debug, Default)]
 pub struct Sent {
@@ -95,10 +115,8 @@ pub struct Sent {
     /// Commands that were repeated while a client waited.
     pub polls: u64,
     pub is_used_by_scripts: bool,
-    /// The commands, also those in scripts, that remove a key or a named element.
-    pub invalidations: BTreeMap<&'static str, u64>,
-    /// Those that cut a collection to a length or an age.
-    pub trims: BTreeMap<&'static str, u64>,
+    /// The effects that the commands, also those in scripts, show by themselves.
+    pub effects: Effects,
     /// The number of error replies by their first word.
     pub errors: BTreeMap<String, u64>,
     /// The name of the key with the most commands, and their number.
@@ -173,6 +191,8 @@ pub struct Stored {
     pub late_ttls: u64,
     /// Whether collections were emptied element by element, as those are that hold work in progress.
     pub is_drained: bool,
+    /// The effects that depend on what a key held before.
+    pub effects: Effects,
     pub written_bytes: Histogram,
     pub read_bytes: Histogram,
     /// The most memory that the keys had at the same time.

@@ -11,8 +11,9 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use cachebench_model::stats::format;
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::AbResult;
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Sample, Samples, Verdict};
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Sample, Samples};
 
 /// Maximum number of metrics in the plot. The table in the report shows all.
 const PANELS_MAX: usize = 4;
@@ -68,7 +69,7 @@ fn shown(result: &AbResult) -> impl Iterator<Item = &Finding> {
         .filter(|one| !matches!(one.metric, AbMetric::Stall | AbMetric::HitRatio))
         .collect();
     let is_percentile = |one: &Finding| matches!(one.metric, AbMetric::P50 | AbMetric::P99);
-    findings.sort_by_key(|one| (judgement.of(one) != Verdict::Worse, is_percentile(one)));
+    findings.sort_by_key(|one| (judgement.of(one) != Difference::Worse, is_percentile(one)));
     findings.into_iter().take(PANELS_MAX)
 }
 
@@ -90,7 +91,11 @@ fn draw_metric(canvas: &mut Canvas, area: Rect, compared: &Finding, pairs: &[Sam
     let again = changes(|pair| pair.again.as_ref());
     let panel = panel(area, axis_limit(compared, &candidate, &again), pairs);
     let band = |low: f64, high: f64| area.with_y(panel.y(high), panel.y(low));
-    canvas.rect(band(-compared.floor(), compared.floor()), Ink::Band, 1.0);
+    canvas.rect(
+        band(-compared.tolerance.relative, compared.tolerance.relative),
+        Ink::Band,
+        1.0,
+    );
     panel.draw_frame(canvas);
     panel.draw_y_ticks(canvas);
     canvas.rect(band(low, high), Ink::Series(1), theme::SPREAD);
@@ -118,7 +123,7 @@ fn axis_limit(compared: &Finding, candidate: &[Option<f64>], again: &[Option<f64
     distances.sort_by(f64::total_cmp);
     let most = distances.get(distances.len() * 9 / 10).copied();
     let ends = compared.interval.into_iter().flatten().map(f64::abs);
-    let reach = ends.chain(most).fold(compared.floor(), f64::max);
+    let reach = ends.chain(most).fold(compared.tolerance.relative, f64::max);
     (1.2 * reach).clamp(1e-3, 10.0)
 }
 

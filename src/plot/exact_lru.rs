@@ -41,28 +41,7 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
         let own = ranks.get(from as usize..to as usize).unwrap_or_default();
         own.iter().filter(|rank| **rank < edge).count() as u64
     };
-    let groups = real
-        .groups
-        .iter()
-        .zip(&recording.first_plan().survival.groups);
-    let survival = SurvivalRecord {
-        fidelity: 1.0,
-        groups: groups
-            .map(|(group, planned)| GroupSurvival {
-                present: kept(planned.keys.start, planned.keys.end),
-                ..group.clone()
-            })
-            .collect(),
-        by_insertion: real
-            .by_insertion
-            .iter()
-            .map(|bucket| Bucket {
-                present: kept(bucket.from, bucket.to),
-                ..*bucket
-            })
-            .collect(),
-        ..real.clone()
-    };
+    let survival = survival(real, recording, &kept);
     Some(VariantRecord {
         label: "exact LRU (computed)".to_owned(),
         directives: Vec::new(),
@@ -77,6 +56,45 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
             ..Repetition::default()
         }],
     })
+}
+
+/// `kept` counts the keys of a range that exact LRU keeps.
+fn survival(
+    real: &SurvivalRecord,
+    recording: &Recording,
+    kept: &dyn Fn(u64, u64) -> u64,
+) -> SurvivalRecord {
+    let groups = real
+        .groups
+        .iter()
+        .zip(&recording.first_plan().survival.groups);
+    SurvivalRecord {
+        fidelity: 1.0,
+        groups: groups
+            .map(|(group, planned)| match planned.was_read {
+                None => GroupSurvival {
+                    present: kept(planned.keys.start, planned.keys.end),
+                    ..group.clone()
+                },
+                // The recording does not say which keys were read.
+                Some(_) => GroupSurvival {
+                    name: group.name.clone(),
+                    written: 0,
+                    refused: 0,
+                    present: 0,
+                },
+            })
+            .collect(),
+        by_insertion: real
+            .by_insertion
+            .iter()
+            .map(|bucket| Bucket {
+                present: kept(bucket.from, bucket.to),
+                ..*bucket
+            })
+            .collect(),
+        ..real.clone()
+    }
 }
 
 fn is_lru(recording: &Recording, variant: &VariantRecord) -> bool {

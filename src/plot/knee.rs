@@ -14,6 +14,7 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use cachebench_model::plan::{Action, Plan, Rate, RateStep};
+use cachebench_model::recording::bottleneck::KEEPS_UP;
 use cachebench_model::recording::pauses::has_backlog;
 use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 use cachebench_model::stats::format;
@@ -22,9 +23,6 @@ use cachebench_model::stats::format;
 const RATES_MIN: usize = 3;
 /// Number of steps into which a ramp is divided. In a ramp, the request rate rises steadily.
 const STEPS_OF_A_RAMP: f64 = 16.0;
-/// Minimum share of the scheduled requests that a server must answer to keep up with a rate. It is below 1, because
-/// some requests are always in flight when a phase ends.
-const KEEPS_UP: f64 = 0.98;
 const LATENCY_HEIGHT: f64 = 210.0;
 const ANSWERED_HEIGHT: f64 = 90.0;
 const BETWEEN: f64 = 16.0;

@@ -229,7 +229,7 @@ fn name_of(groups: &[Group], share: &Share) -> String {
     let (from, to) = share.ranks;
     let group = groups
         .iter()
-        .find(|group| group.keys.contains(&u64::midpoint(from, to)));
+        .find(|group| group.contains(u64::midpoint(from, to)));
     let group = group.map_or_else(String::new, |group| format!(" ({})", group.name));
     format!(
         "keys {} to {}{group}",

@@ -2,18 +2,15 @@
 
 use super::document::terminal::join;
 use cachebench_model::plan::Load;
-use cachebench_model::recording::bottleneck::Bottleneck;
+use cachebench_model::recording::bottleneck::{Bottleneck, KEEPS_UP};
 use cachebench_model::recording::records::{PhaseRecord, Recording};
 use cachebench_model::stats::format;
-
-/// An open loop that gets less than this share of its rate answered has met a limit.
-const KEPT_UP: f64 = 0.9;
 
 /// The paragraph at the end of the first screen of `bench`.
 pub(super) fn of_bench(recording: &Recording, load: &Load, record: &PhaseRecord) -> String {
     let has_limit = record
         .offered_rate
-        .is_none_or(|rate| record.throughput < KEPT_UP * rate);
+        .is_none_or(|rate| record.throughput < KEEPS_UP * rate);
     let variant = recording.variants.first();
     let is_starved =
         variant.is_some_and(|variant| recording.starved(variant, Some(&record.name)).is_some());

@@ -9,7 +9,7 @@ use serde_json::{Number, Value};
 
 use super::comparison::ComparisonFigures;
 use super::gate::{Basis, Explained, junit, markdown};
-use super::trend::{Question, TrendFigures};
+use super::trend::{History, Question};
 use super::{Figures, comparison, text, trend};
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::recording::records::{Latency, Recording};
@@ -93,7 +93,7 @@ fn read_everything(recording: &Recording, whole: &Recording) {
     for (first, other) in [(recording, whole), (whole, recording)] {
         let both = [first, other].map(|one| ("a name".to_owned(), one.clone()));
         let figures = ComparisonFigures::new(&both);
-        assert!(!comparison::text::summary(&figures, 80).is_empty());
+        assert!(!crate::document::terminal::render(&figures.describe(&[], &[]), 80).is_empty());
         comparison::overlays(&both, &[]);
         let results = Results {
             recording: Some(other),
@@ -109,8 +109,10 @@ fn read_everything(recording: &Recording, whole: &Recording) {
             text: "throughput",
             variant: 0,
         };
-        let figures = TrendFigures::new(&both, &question).unwrap();
-        assert!(!trend::summary(&figures, 80).is_empty());
+        let figures = History::of(&both, &question, |_| None).unwrap();
+        assert!(
+            !crate::document::terminal::render(&trend::describe(&figures, None), 80).is_empty()
+        );
         figures.plot();
     }
 }

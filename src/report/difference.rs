@@ -1,6 +1,17 @@
 //! Words the reasons for which a difference has no verdict, for gates, comparisons and trends.
 
-use cachebench_verdicts::difference::{Doubt, Omission};
+use cachebench_verdicts::difference::{Difference, Doubt, Margin, Omission};
+
+/// The verdict of a comparison or a trend.
+pub(crate) fn word(difference: Difference) -> &'static str {
+    match difference {
+        Difference::Better => "better",
+        Difference::Worse | Difference::Missing => "worse",
+        Difference::Different | Difference::Within(Margin::Trade) => "different",
+        Difference::Same | Difference::Within(_) => "same",
+        Difference::Unclear(_) | Difference::NotCompared(_) => "unclear",
+    }
+}
 
 /// The end of a sentence that begins with the change and "but".
 pub(crate) fn doubt(doubt: Doubt) -> &'static str {

@@ -10,12 +10,14 @@ use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord, Verdict};
 use cachebench_model::stats::format;
 use cachebench_verdicts::gate::expectations::{
-    has_missed_goal, holds, is_of_batches, open_range, origin,
+    has_missed_goal, holds, is_of_batches, open_range, origin, passage, slowest_recovery, spoiler,
 };
 use cachebench_verdicts::gate::failed_latency;
+use cachebench_verdicts::problems::{Problem, warmth};
+use cachebench_verdicts::verdict::Passage;
 
 fn is_inconclusive(recording: &Recording, verdict: &Verdict) -> bool {
-    is_of_batches(recording, verdict) || recording.is_inconclusive(verdict)
+    passage(recording, verdict) == Passage::CannotTell
 }
 
 pub(super) fn section(recording: &Recording, figures: &Figures) -> Section {
@@ -54,29 +56,25 @@ pub(super) fn section(recording: &Recording, figures: &Figures) -> Section {
     Section::checks(title, checks.collect())
 }
 
-/// Returns one table row per expectation and variant.
-pub(crate) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
-    let row = |verdict: &Verdict| {
-        let (expectation, variant) = origin(recording, verdict);
-        let observed = observed(recording, verdict, expectation, variant);
-        ExpectationFigures {
-            variant: verdict.variant.clone(),
-            text: verdict.text.clone(),
-            observed: match recording.excuse(verdict) {
-                _ if is_of_batches(recording, verdict) => {
-                    format!("inconclusive, because only whole batches were measured: {observed}")
-                }
-                Some(one) if one.suffices => format!(
-                    "inconclusive, because the machine was too busy: {observed}; {}",
-                    one.text
-                ),
-                Some(one) => format!("{observed}; {}", one.text),
-                None => observed,
-            },
-            held: verdict.held,
-        }
-    };
-    recording.expectations.iter().map(row).collect()
+pub(crate) fn row(recording: &Recording, verdict: &Verdict) -> ExpectationFigures {
+    let (expectation, variant) = origin(recording, verdict).unzip();
+    let observed = observed(recording, verdict, expectation, variant);
+    ExpectationFigures {
+        variant: verdict.variant.clone(),
+        text: verdict.text.clone(),
+        observed: match recording.excuse(verdict) {
+            _ if is_of_batches(recording, verdict) => {
+                format!("inconclusive, because only whole batches were measured: {observed}")
+            }
+            Some(one) if one.suffices => format!(
+                "inconclusive, because the machine was too busy: {observed}; {}",
+                one.text
+            ),
+            Some(one) => format!("{observed}; {}", one.text),
+            None => observed,
+        },
+        held: verdict.held,
+    }
 }
 
 /// Returns the observed values as text, such as `67% > 12%` if the expectation was met, and `12%, but must be > 67%` if it was
@@ -100,22 +98,8 @@ fn observed(
         (unit(one), symbol(one.comparison))
     });
     let is_in_limit = expectation.is_none_or(|expected| holds(left, expected.comparison, right));
-    if let Some((expectation, variant)) = both {
-        if let Some(share) = failed_latency::missed(plan, expectation, variant)
-            .filter(|_| is_in_limit && !verdict.held)
-        {
-            let latency = unit.format(if comparison.starts_with('<') {
-                left
-            } else {
-                right
-            });
-            let share = Unit::Share.format(share);
-            return format!(
-                "{latency}, but {share} of the requests failed, and a failed request meets no limit for latency"
-            );
-        } else if let Some(range) = open_range(plan, expectation, variant) {
-            return format!("the log allows any value from {}", range.text());
-        }
+    if let Some(told) = why_not_met(recording, verdict).filter(|_| !verdict.held) {
+        return told;
     }
     // A verdict can fail although its values compare as asked, if they are those of batches.
     let not = if verdict.held || is_in_limit {
@@ -137,6 +121,44 @@ fn observed(
         unit.format(left),
         unit.format(right)
     )
+}
+
+/// Explains an expectation that was not met for another reason than its two values.
+fn why_not_met(recording: &Recording, verdict: &Verdict) -> Option<String> {
+    let (expectation, variant) = origin(recording, verdict)?;
+    let (plan, unit) = (recording.first_plan(), unit(expectation));
+    let [left, right] = [verdict.left?, verdict.right?];
+    if let Some(problem) = spoiler(recording, verdict) {
+        let mut steady = expectation
+            .metrics()
+            .filter_map(|metric| warmth::worse_when_warm(variant, Selector::of(plan, metric)?));
+        return Some(match (&problem, steady.find(|value| value.is_finite())) {
+            (Problem::NotWarm { .. }, Some(steady)) => format!(
+                "{} so far, but about {} once the cache is warm",
+                unit.format(left),
+                unit.format(steady)
+            ),
+            _ => format!("unknown, because {problem}"),
+        });
+    } else if let Some(range) = open_range(plan, expectation, variant) {
+        return Some(format!("the log allows any value from {}", range.text()));
+    } else if !holds(left, expectation.comparison, right) {
+        return None;
+    }
+    if let Some(share) = failed_latency::missed(plan, expectation, variant) {
+        return Some(format!(
+            "{}, but {} of the requests failed, and a failed request meets no limit for latency",
+            unit.format(left.min(right)),
+            Unit::Share.format(share)
+        ));
+    }
+    let slowest = slowest_recovery(plan, expectation, variant)?;
+    Some(format!(
+        "{} in one repetition, but must be {} {}",
+        unit.format(slowest),
+        symbol(expectation.comparison),
+        unit.format(right)
+    ))
 }
 
 /// Returns why a side of `expectation` has no value.
@@ -241,7 +263,7 @@ mod tests {
             right: Some(0.0),
             held: false,
         }];
-        let observed = |recording: &Recording| rows(recording).remove(0).observed;
+        let observed = |recording: &Recording| row(recording, &recording.expectations[0]).observed;
         assert!(!observed(&recording).contains("merge"));
         recording.merged.push(MergedRecord {
             started_at: String::new(),
@@ -264,7 +286,7 @@ mod tests {
             &recording.experiment,
             &recording.variants,
         );
-        let row = rows(&recording).remove(0);
+        let row = row(&recording, &recording.expectations[0]);
         assert!(!row.held);
         assert_eq!(
             row.observed,
@@ -292,7 +314,7 @@ expect: [ mix.recovery < 5s ]
             right: Some(5.0),
             held: false,
         }];
-        let observed = |recording: &Recording| rows(recording).remove(0).observed;
+        let observed = |recording: &Recording| row(recording, &recording.expectations[0]).observed;
         let lost = observed(&recording);
         assert!(lost.contains("the cluster did not recover"), "{lost}");
         let repetition = &mut recording.variants[0].repetitions[0];

@@ -18,6 +18,7 @@ use cachebench_model::recording::records::{
     Latency, Outcome, PhaseRecord, Recording, Repetition, VariantRecord,
 };
 use cachebench_model::stats::Summary;
+use cachebench_verdicts::problems::failures::error_kinds;
 
 /// The name and version of the report's JSON format.
 pub const SCHEMA: &str = "cachebench.summary/1";
@@ -108,6 +109,8 @@ pub struct LoadFigures {
     pub errors_by_kind: BTreeMap<String, u64>,
     /// The full text of the first error with the general code `ERR`, or of the first error of the database.
     pub unspecific_error: Option<String>,
+    #[serde(skip)]
+    pub(super) failure_kinds: Vec<String>,
     /// Latency over all repetitions.
     pub latency: Option<LatencyFigures>,
     /// Results per operation; empty if the phase has only one operation.
@@ -268,6 +271,11 @@ fn load_figures(name: &str, variant: &VariantRecord, scope: Scope<'_>) -> LoadFi
         errors: of(PhaseMeasure::Errors),
         unanswered: of(PhaseMeasure::Unanswered),
         errors_by_kind: errors_by_kind(phases()),
+        failure_kinds: phases()
+            .flat_map(error_kinds)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect(),
         unspecific_error: phases().find_map(|phase| phase.unspecific_error.clone()),
         latency: LatencyFigures::of(scope.latencies(&variant.repetitions)),
         kinds: kinds(variant, scope),
@@ -278,22 +286,6 @@ fn load_figures(name: &str, variant: &VariantRecord, scope: Scope<'_>) -> LoadFi
         application: None,
         verified: None,
         drawn: None,
-    }
-}
-
-impl LoadFigures {
-    /// Lists the kinds of errors in a phase. An error with the general code `ERR` and one of the database are quoted in full.
-    pub(super) fn failures(&self) -> String {
-        self.failure_kinds().collect::<Vec<_>>().join(", ")
-    }
-
-    pub(super) fn failure_kinds(&self) -> impl Iterator<Item = &str> {
-        let kinds = self.errors_by_kind.keys();
-        kinds.map(|kind| match (kind.as_str(), &self.unspecific_error) {
-            ("ERR" | "database", Some(text)) => text.as_str(),
-            ("in_flight", _) => "no reply before the phase ended",
-            (kind, _) => kind,
-        })
     }
 }
 

@@ -87,7 +87,7 @@ pub use figures::Figures;
 
 /// Describes the report of a run. Pages fold the sections that are not about its answer.
 pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Document {
-    let headline = headline::with_figures(recording, &figures.variants);
+    let headline = headline::of(recording);
     let report = Document {
         name: format!("{} – cachebench", figures.workload),
         title: title(
@@ -139,7 +139,6 @@ fn sections(
         policy_names::section(recording),
         warnings::section(
             recording,
-            &figures.warnings,
             !has_speed || is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
             headline,
         ),

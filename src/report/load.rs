@@ -150,7 +150,7 @@ fn table<'a>(title: &str, unit: &str, rows: impl Iterator<Item = Row<'a>>) -> Ta
     );
     table.column("errors", |row| match row.of {
         Requests::All(load) => {
-            let failures = Some(load.failures()).filter(|kinds| !kinds.is_empty());
+            let failures = Some(load.failure_kinds.join(", ")).filter(|kinds| !kinds.is_empty());
             mean(load.errors, count).remarks(failures)
         }
         _ => Cell::default(),

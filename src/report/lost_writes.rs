@@ -94,16 +94,6 @@ impl ReadBackFigures {
         })
     }
 
-    /// Whether every key was written only once, so that every lost write is noticed.
-    pub(super) fn is_exact(&self) -> bool {
-        self.acknowledged <= self.keys
-    }
-
-    /// Whether any acknowledged write or increment was checked.
-    pub(super) fn has_checked(&self) -> bool {
-        self.keys > 0 || !self.applied.is_empty()
-    }
-
     /// Whether the run has written values that it could read back.
     fn has_writes(&self) -> bool {
         self.keys > 0 || self.left_out > 0 || self.applied.is_empty()

@@ -53,7 +53,7 @@ pub struct WithMetrics {
 impl WithMetrics {
     pub fn of(recording: &Recording, figures: Figures) -> Self {
         Self {
-            findings: super::headline::with_figures(recording, &figures.variants).findings,
+            findings: super::headline::of(recording).findings,
             figures,
             metrics: by_variant(recording),
             highest_rates: recording.variants.iter().flat_map(Found::all).collect(),

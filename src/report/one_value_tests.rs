@@ -427,9 +427,7 @@ impl Shown {
                 text: &name,
                 variant: 0,
             };
-            let trend = History::of(&history, &question, |_| None)
-                .map(|history| history.figures)
-                .unwrap();
+            let trend = History::of(&history, &question, |_| None).unwrap();
             assert_eq!(trend.points.len(), 1, "{:?}", trend.left_out);
             self.add(&name, "trend", trend.points[0].value);
             if let Ok(parsed) = any_metric("--metric", &name, recording.first_plan()) {

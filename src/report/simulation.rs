@@ -105,7 +105,11 @@ impl Simulation {
                 .iter()
                 .map(|variant| CacheResult::of(recording, variant))
                 .collect(),
-            expectations: super::expectations::rows(recording),
+            expectations: recording
+                .expectations
+                .iter()
+                .map(|verdict| super::expectations::row(recording, verdict))
+                .collect(),
             warnings: recording.warning_sentences(),
             files: files
                 .iter()

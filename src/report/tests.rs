@@ -45,8 +45,12 @@ fn a_report_says_what_the_system_did_not_measure() {
 }
 
 /// Gives the plan the phases that the recording has results of.
-fn with_phases(mut recording: Recording) -> Recording {
-    let yaml = "keys: { count: 9 }\nphases: [ save, mix: { operations: get, count: 9 } ]";
+fn with_phases(recording: Recording) -> Recording {
+    with_these_phases(recording, "save, mix: { operations: get, count: 9 }")
+}
+
+fn with_these_phases(mut recording: Recording, phases: &str) -> Recording {
+    let yaml = &format!("keys: 9\nphases: [ {phases} ]");
     for own in recording.experiment.plans_mut() {
         own.phases = cachebench_workload::parse(yaml)
             .unwrap()
@@ -59,7 +63,11 @@ fn with_phases(mut recording: Recording) -> Recording {
 
 #[test]
 fn the_headline_contains_the_main_result() {
-    let answer = Figures::new(&fixture::lru_flood()).answer;
+    let answer = Figures::new(&with_these_phases(
+        fixture::lru_flood(),
+        "save, read, flood",
+    ))
+    .answer;
     let ranking = "allkeys-lru-exact and allkeys-lfu kept the most \u{201c}read\u{201d} keys (100%), and allkeys-random the fewest";
     let refusal = "noeviction refused writes (OOM), and is therefore not ranked.";
     assert!(
@@ -89,11 +97,11 @@ fn the_headline_names_keys_that_could_not_be_read() {
         Figures::new(&recording).answer
     };
     let unread = "98 keys with acknowledged writes could not be read at the end.";
-    assert!(answer(0, 0).ends_with("No key lost its last acknowledged write."));
+    assert!(answer(0, 0).contains("No key lost its last acknowledged write."));
     let said = answer(0, 98);
-    assert!(said.ends_with(unread) && !said.contains("lost"), "{said}");
-    let both = format!("At least 3 acknowledged writes were lost; {unread}");
-    assert!(answer(3, 98).ends_with(&both));
+    assert!(said.contains(unread) && !said.contains("lost"), "{said}");
+    let both = format!("The server lost at least 3 acknowledged writes. {unread}");
+    assert!(answer(3, 98).contains(&both));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::ReportError;
 use super::document::{
     Block, Cell, Column, Document, MISSING, Section, TableOf, Text, Tone, detail, literal, prose,
-    terminal, time,
+    time,
 };
 use super::plot_files::{self, Pngs};
 use cachebench_files::own_files;
@@ -41,8 +41,9 @@ const SETTINGS_SHOWN: usize = 3;
 pub const SCHEMA: &str = "cachebench.trend/1";
 
 /// The trend of one metric over many recordings.
-#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-pub struct TrendFigures {
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(title = "TrendFigures")]
+pub struct History {
     /// The name and version of this JSON format, [`SCHEMA`].
     pub schema: String,
     /// Name of the workload.
@@ -62,6 +63,20 @@ pub struct TrendFigures {
     pub left_out: Vec<String>,
     /// The paths of the files with the plot and the HTML page.
     pub files: Vec<String>,
+    /// The commit and the branch of each of `points`.
+    commits: Vec<Provenance>,
+    /// Where each of `changes` has happened.
+    changed_at: Vec<Step>,
+    /// The indices of the `points` whose load reached the server in another way than that of the point before, as through a Unix
+    /// socket. Changes are looked for only among the points of one way.
+    method_changes: Vec<usize>,
+    /// For each of `points`, the settings that differ from those of the point before, which is `first`.
+    changed_settings: Vec<Vec<comparable::Difference>>,
+    /// How the newest of `points` clearly differs from the one before, if values vary and no later run has confirmed that yet.
+    unconfirmed: Option<Difference>,
+    /// The number of runs like the newest in which a change can be found, if there are fewer.
+    #[serde(skip)]
+    runs_needed: Option<usize>,
 }
 
 /// The measurement of the metric in one recording.
@@ -97,30 +112,8 @@ pub struct Level {
     pub p_value: f64,
 }
 
-/// The trend of one metric over many recordings.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(title = "TrendFigures")]
-pub struct History {
-    #[serde(flatten)]
-    pub figures: TrendFigures,
-    /// The commit and the branch of each of `points`.
-    commits: Vec<Provenance>,
-    /// Where each of `changes` has happened.
-    changed_at: Vec<Step>,
-    /// The indices of the `points` whose load reached the server in another way than that of the point before, as through a Unix
-    /// socket. Changes are looked for only among the points of one way.
-    method_changes: Vec<usize>,
-    /// For each of `points`, the settings that differ from those of the point before, which is `first`.
-    changed_settings: Vec<Vec<comparable::Difference>>,
-    /// How the newest of `points` clearly differs from the one before, if values vary and no later run has confirmed that yet.
-    unconfirmed: Option<Difference>,
-    /// The number of runs like the newest in which a change can be found, if there are fewer.
-    #[serde(skip)]
-    runs_needed: Option<usize>,
-}
-
 /// The commits on both sides of a change. If runs have skipped commits, one of those can be the cause.
-#[derive(Debug, Default, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Step {
     /// The first run after the change.
     #[serde(flatten)]
@@ -128,7 +121,7 @@ struct Step {
     /// The last run before the change.
     previous: Provenance,
     /// Whether the change is for the better or the worse.
-    difference: Option<Difference>,
+    difference: Difference,
 }
 
 impl History {
@@ -160,7 +153,7 @@ impl History {
         let changed_at = steps.changes.iter().map(|step| Step {
             first: commits[step.change.index].clone(),
             previous: commits[step.change.index - 1].clone(),
-            difference: Some(step.difference),
+            difference: step.difference,
         });
         let changed = runs
             .windows(2)
@@ -184,24 +177,22 @@ impl History {
             unconfirmed: steps.unconfirmed,
             runs_needed: (!steps.are_exact && like_newest < MEASUREMENTS_MIN)
                 .then_some(MEASUREMENTS_MIN),
-            figures: TrendFigures {
-                schema: SCHEMA.to_owned(),
-                workload: newest.first_plan().name.clone(),
-                metric: question.text.to_owned(),
-                variant: newest
-                    .variants
-                    .get(question.variant)
-                    .map_or_else(String::new, |variant| variant.label.clone()),
-                unit: question.metric.definition().unit,
-                changes: steps
-                    .changes
-                    .iter()
-                    .filter_map(|step| level(&step.change, &points))
-                    .collect(),
-                points,
-                left_out,
-                files: Vec::new(),
-            },
+            schema: SCHEMA.to_owned(),
+            workload: newest.first_plan().name.clone(),
+            metric: question.text.to_owned(),
+            variant: newest
+                .variants
+                .get(question.variant)
+                .map_or_else(String::new, |variant| variant.label.clone()),
+            unit: question.metric.definition().unit,
+            changes: steps
+                .changes
+                .iter()
+                .filter_map(|step| level(&step.change, &points))
+                .collect(),
+            points,
+            left_out,
+            files: Vec::new(),
         })
     }
 
@@ -218,7 +209,7 @@ impl History {
     }
 
     fn method_note(&self) -> Option<String> {
-        let point = self.figures.points.get(*self.method_changes.last()?)?;
+        let point = self.points.get(*self.method_changes.last()?)?;
         Some(format!(
             " From {} on, the load reached the server in another way (a Unix socket or a shared core). Only runs that were measured alike are compared.",
             point.place()
@@ -227,7 +218,7 @@ impl History {
 
     /// Names the oldest and the newest run.
     fn span(&self) -> Option<String> {
-        let points = &self.figures.points;
+        let points = &self.points;
         Some(format!(
             "From {}{} to {}{}",
             points.first()?.place(),
@@ -235,18 +226,6 @@ impl History {
             points.last()?.place(),
             crate::at_commit(self.commits.last())
         ))
-    }
-
-    fn without_commits(figures: &TrendFigures) -> Self {
-        Self {
-            figures: figures.clone(),
-            commits: Vec::new(),
-            changed_at: figures.changes.iter().map(|_| Step::default()).collect(),
-            method_changes: Vec::new(),
-            changed_settings: Vec::new(),
-            unconfirmed: None,
-            runs_needed: (figures.points.len() < MEASUREMENTS_MIN).then_some(MEASUREMENTS_MIN),
-        }
     }
 }
 
@@ -296,32 +275,24 @@ pub struct Question<'a> {
     pub variant: usize,
 }
 
-#[cfg(test)]
-impl TrendFigures {
-    /// The figures of [`History::of`].
-    #[must_use]
-    pub(crate) fn new(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
-        Some(History::of(recordings, question, |_| None)?.figures)
-    }
-
-    /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
+impl History {
+    /// Names each run by its commit, or else by its folder. Returns `None` for fewer than two runs.
     pub(crate) fn plot(&self) -> Option<Svg> {
-        self.plot_with(&[], Marks::default())
-    }
-}
-
-impl TrendFigures {
-    /// Names each run by its commit, or else by its folder.
-    fn plot_with(&self, commits: &[Provenance], marks: Marks<'_>) -> Option<Svg> {
-        let names = self.points.iter().enumerate().map(|(index, point)| {
-            commits
-                .get(index)
-                .and_then(Provenance::short_commit)
-                .unwrap_or_else(|| {
-                    let place = point.place();
-                    place.rsplit('/').next().unwrap_or(place)
-                })
-        });
+        let changed = (0..self.points.len()).filter(|index| self.settings_at(*index).is_some());
+        let marks = Marks {
+            methods: &self.method_changes,
+            settings: &changed.collect::<Vec<_>>(),
+        };
+        let names = self
+            .points
+            .iter()
+            .zip(&self.commits)
+            .map(|(point, commit)| {
+                let place = point.place();
+                commit
+                    .short_commit()
+                    .unwrap_or_else(|| place.rsplit('/').next().unwrap_or(place))
+            });
         let names: Vec<&str> = names.collect();
         let means = if self.changes.is_empty() {
             ""
@@ -394,27 +365,12 @@ fn values(points: &[Point]) -> Vec<f64> {
 
 /// Writes the plot to `file`, with an HTML page and `answer.png` next to it. Writes nothing for fewer than two measurements. Returns the
 /// names of the files.
-///
-/// # Errors
-/// When a file cannot be written or the plot cannot be drawn.
-pub fn write(figures: &TrendFigures, file: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_history(&History::without_commits(figures), file, Pngs::Answer)
-}
-
-/// Like [`write`], with the commits.
 pub fn write_history(
     history: &History,
     file: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let changed = 0..history.figures.points.len();
-    let marks = Marks {
-        methods: &history.method_changes,
-        settings: &changed
-            .filter(|index| history.settings_at(*index).is_some())
-            .collect::<Vec<_>>(),
-    };
-    let Some(svg) = history.figures.plot_with(&history.commits, marks) else {
+    let Some(svg) = history.plot() else {
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
@@ -436,9 +392,8 @@ pub fn write_history(
 
 /// Describes the trend with its plot, the significant changes and all measurements.
 pub fn describe(history: &History, svg: Option<Svg>) -> Document {
-    let figures = &history.figures;
     let has_commits = history.commits.iter().any(|one| one.commit.is_some());
-    let measurements = TableOf::new((1_usize..).zip(&figures.points))
+    let measurements = TableOf::new((1_usize..).zip(&history.points))
         .column("recording", |(number, one)| {
             Text::from(format!("{number} ")) + literal(&one.path)
         })
@@ -453,13 +408,13 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
         .column("value", |(_, one)| {
             let warnings = one.warnings.iter();
             let warnings = warnings.map(|warning| Text::from("Warning: ") + prose(warning));
-            Cell::from(figures.say(one.value)).remarks(warnings)
+            Cell::from(history.say(one.value)).remarks(warnings)
         });
     let plot = svg.map(|svg| Block::Plot {
         id: Some("trend"),
         svg,
     });
-    let changed = figures
+    let changed = history
         .points
         .iter()
         .enumerate()
@@ -467,12 +422,12 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
             let commit = crate::at_commit(history.commits.get(index));
             Some(literal(point.place()) + format!("{commit}: {}", history.settings_at(index)?))
         });
-    let skipped = figures.left_out.iter().map(|why| format!("Skipped {why}"));
+    let skipped = history.left_out.iter().map(|why| format!("Skipped {why}"));
     Document {
-        name: format!("{} over time – cachebench", figures.metric),
+        name: format!("{} over time – cachebench", history.metric),
         title: format!(
             "{} of {} ({})",
-            figures.metric, figures.workload, figures.variant
+            history.metric, history.workload, history.variant
         )
         .into(),
         subject: detail(history.span().unwrap_or_default()),
@@ -488,9 +443,9 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
                 changed.map(|text| (Tone::Plain, text)).collect(),
             )),
             Section::new("Measurements")
-                .folded_if(figures.points.len() > 12)
+                .folded_if(history.points.len() > 12)
                 .detail(measurements)
-                .brief(Block::list(Tone::Caution, newest_warning(figures)))
+                .brief(Block::list(Tone::Caution, newest_warning(history)))
                 .with(Block::list(Tone::Quiet, skipped)),
         ],
         ..Document::default()
@@ -498,24 +453,18 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
 }
 
 fn changes(history: &History, has_commits: bool) -> Section {
-    let figures = &history.figures;
-    let has_p_values = figures.changes.iter().any(|change| change.p_value > 0.0);
-    let table = TableOf::new(figures.changes.iter().zip(&history.changed_at))
+    let has_p_values = history.changes.iter().any(|change| change.p_value > 0.0);
+    let table = TableOf::new(history.changes.iter().zip(&history.changed_at))
         .column_if(has_commits, "commit", |(_, step)| {
             step.first.short_commit().map(str::to_owned)
         })
         .column("first run after the change", |(one, _)| {
             time(&one.started_at)
         })
-        .column("mean before", |(one, _)| figures.say(one.before))
-        .column("mean after", |(one, _)| figures.say(one.after))
+        .column("mean before", |(one, _)| history.say(one.before))
+        .column("mean after", |(one, _)| history.say(one.after))
         .column(Column::words("verdict"), |(_, step)| {
-            match step.difference {
-                Some(Difference::Better) => "better",
-                Some(Difference::Worse) => "worse",
-                Some(Difference::Unclear(_)) => "unclear",
-                _ => "different",
-            }
+            crate::difference::word(step.difference)
         })
         .column_if(
             has_p_values,
@@ -526,17 +475,16 @@ fn changes(history: &History, has_commits: bool) -> Section {
 }
 
 fn answer(history: &History) -> String {
-    let figures = &history.figures;
-    let count = figures.points.len();
-    let newest = figures.points.last();
-    let newest = newest.map_or(MISSING.to_owned(), |point| figures.say(point.value));
-    let is_unclear = |step: &Step| matches!(step.difference, Some(Difference::Unclear(_)));
+    let count = history.points.len();
+    let newest = history.points.last();
+    let newest = newest.map_or(MISSING.to_owned(), |point| history.say(point.value));
+    let is_unclear = |step: &Step| matches!(step.difference, Difference::Unclear(_));
     let kind = if history.changed_at.iter().any(is_unclear) {
         ""
     } else {
         "significant "
     };
-    let changes = match (figures.changes.len(), history.runs_needed) {
+    let changes = match (history.changes.len(), history.runs_needed) {
         (0, Some(needed)) => {
             let which = if count < needed {
                 ""
@@ -549,14 +497,16 @@ fn answer(history: &History) -> String {
         (1, _) => format!("One {kind}change."),
         (many, _) => format!("{many} {kind}changes."),
     };
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} recording{plural}, newest value {newest}. {changes}")
+    format!(
+        "{}, newest value {newest}. {changes}",
+        cachebench_support::words::counted(count as u64, "recording")
+    )
 }
 
 /// A sentence that names the commit of the newest change.
 fn newest_change(history: &History) -> Option<String> {
-    let (figures, step) = (&history.figures, history.changed_at.last()?);
-    let change = figures.changes.last()?;
+    let step = history.changed_at.last()?;
+    let change = history.changes.last()?;
     let release = match step.first.behaviour == step.previous.behaviour {
         true => "",
         false => {
@@ -564,10 +514,10 @@ fn newest_change(history: &History) -> Option<String> {
         }
     };
     let doubt = match step.difference {
-        Some(Difference::Unclear(Doubt::Chance | Doubt::Luck)) => {
+        Difference::Unclear(Doubt::Chance | Doubt::Luck) => {
             " Other seeds may vary as much.".to_owned()
         }
-        Some(Difference::Unclear(why)) => format!(
+        Difference::Unclear(why) => format!(
             " That is unclear, because {}.",
             crate::difference::doubt(why)
         ),
@@ -575,15 +525,15 @@ fn newest_change(history: &History) -> Option<String> {
     };
     Some(format!(
         " The mean {}went from {} to {} {}.{}{doubt}{release}",
-        if figures.changes.len() > 1 {
+        if history.changes.len() > 1 {
             "last "
         } else {
             ""
         },
-        figures.say(change.before),
-        figures.say(change.after),
+        history.say(change.before),
+        history.say(change.after),
         step.place()
-            .or_else(|| Some(format!("at {}", figures.points.get(change.index)?.place())))?,
+            .or_else(|| Some(format!("at {}", history.points.get(change.index)?.place())))?,
         history
             .settings_at(change.index)
             .map_or(String::new(), |text| format!(" That run changed {text}."))
@@ -591,24 +541,23 @@ fn newest_change(history: &History) -> Option<String> {
 }
 
 fn newest_unconfirmed(history: &History) -> Option<String> {
-    let figures = &history.figures;
-    let ([.., before, _], Some(_)) = (figures.points.as_slice(), history.unconfirmed) else {
+    let ([.., before, _], Some(_)) = (history.points.as_slice(), history.unconfirmed) else {
         return None;
     };
     Some(format!(
         " The newest run{} clearly differs from the {} of the run before, but no later run has confirmed that yet.",
         crate::at_commit(history.commits.last()),
-        figures.say(before.value)
+        history.say(before.value)
     ))
 }
 
-fn newest_warning(figures: &TrendFigures) -> Option<String> {
-    let points = figures.points.iter();
+fn newest_warning(history: &History) -> Option<String> {
+    let points = history.points.iter();
     let warnings: Vec<&String> = points.filter_map(|point| point.warnings.first()).collect();
     Some(format!(
         "{} of {} runs have a warning about this metric. The newest warning: {}",
         warnings.len(),
-        figures.points.len(),
+        history.points.len(),
         warnings.last()?
     ))
 }
@@ -684,12 +633,6 @@ fn warnings(Side { run, variant }: Side<'_>, question: &Question<'_>) -> Vec<Str
         .collect()
 }
 
-/// Formats the trend for the terminal in lines of at most `columns` characters.
-#[must_use]
-pub fn summary(figures: &TrendFigures, columns: usize) -> String {
-    terminal::render(&describe(&History::without_commits(figures), None), columns)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -730,20 +673,25 @@ mod tests {
 
     #[test]
     fn a_significant_change_is_found_and_drawn() {
-        let figures = TrendFigures::new(&with_phase(recordings(30)), &question()).unwrap();
+        let figures = History::of(&with_phase(recordings(30)), &question(), |_| None).unwrap();
         assert_eq!((figures.points.len(), figures.changes.len()), (30, 1));
         assert_eq!(figures.changes[0].index, 15);
-        let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
+        let plain = anstream::adapter::strip_str(&crate::document::terminal::render(
+            &describe(&figures, None),
+            80,
+        ))
+        .to_string();
         assert!(
             plain.contains("2026-11-16 13:00:00 UTC") && plain.contains("35.1k/s"),
             "{plain}"
         );
         assert!(figures.plot().unwrap().contains("50.1k/s → 35.1k/s"));
         let folder = tempfile::tempdir().unwrap();
-        let files = write(&figures, &folder.path().join("picture.svg")).unwrap();
+        let files =
+            write_history(&figures, &folder.path().join("picture.svg"), Pngs::Answer).unwrap();
         let page = std::fs::read_to_string(&files[1]).unwrap();
         assert!(page.contains("One significant change.") && page.contains("<svg"));
-        let schema = crate::schema_of::<TrendFigures>().to_value();
+        let schema = crate::schema_of::<History>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }
 
@@ -773,17 +721,21 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
             text: "mix.recovery",
             variant: 0,
         };
-        let figures = TrendFigures::new(&recordings, &recovery).unwrap();
+        let figures = History::of(&recordings, &recovery, |_| None).unwrap();
         assert_eq!((figures.points.len(), figures.changes.len()), (12, 1));
         assert_eq!(
             (figures.changes[0].index, figures.changes[0].after),
             (8, None)
         );
-        let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
+        let plain = anstream::adapter::strip_str(&crate::document::terminal::render(
+            &describe(&figures, None),
+            80,
+        ))
+        .to_string();
         assert!(plain.contains("newest value never"), "{plain}");
         let svg = figures.plot().unwrap();
         assert!(svg.contains("→ never"), "{svg:?}");
-        let schema = crate::schema_of::<TrendFigures>().to_value();
+        let schema = crate::schema_of::<History>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }
 
@@ -795,7 +747,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
         }
         recordings[2].1.machine.cores = 64;
         recordings[3].1.outcome = Outcome::Interrupted;
-        let figures = TrendFigures::new(&recordings, &question()).unwrap();
+        let figures = History::of(&recordings, &question(), |_| None).unwrap();
         assert_eq!(figures.points.len(), 2);
         assert_eq!(
             figures.left_out,
@@ -805,7 +757,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
                 "3/recording.json: its run was interrupted or failed"
             ]
         );
-        assert!(TrendFigures::new(&[], &question()).is_none());
+        assert!(History::of(&[], &question(), |_| None).is_none());
     }
 
     #[test]
@@ -815,23 +767,12 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
             for (_, recording) in &mut recordings[first_with_socket..] {
                 recording.variants[0].repetitions[0].phases[0].unix_socket = true;
             }
-            let figures = TrendFigures::new(&recordings, &question()).unwrap();
+            let figures = History::of(&recordings, &question(), |_| None).unwrap();
             let changes: Vec<usize> = figures.changes.iter().map(|change| change.index).collect();
             assert_eq!((figures.points.len(), changes), (30, expected));
             let history = History::of(&recordings, &question(), |_| None).unwrap();
             assert_eq!(history.method_changes, [first_with_socket]);
-            assert!(
-                figures
-                    .plot_with(
-                        &[],
-                        Marks {
-                            methods: &history.method_changes,
-                            settings: &[]
-                        }
-                    )
-                    .unwrap()
-                    .contains("measured differently")
-            );
+            assert!(figures.plot().unwrap().contains("measured differently"));
         }
     }
 }

@@ -5,6 +5,8 @@ use super::headline::Headline;
 use cachebench_model::recording::records::{FigureKind, Recording};
 use cachebench_model::recording::starved::Competitor;
 use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_verdicts::problems::failures::Failure;
+use cachebench_verdicts::problems::{Problem, diagnose};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
@@ -12,6 +14,29 @@ enum Weight {
     ChangesAnswer,
     Remark,
     AboutOtherFigures,
+}
+
+/// The warnings of `recording`, and one for each failure whose cause the user has to look for. Earlier releases stored those.
+pub(super) fn all(recording: &Recording) -> Vec<Warning> {
+    let mut all = recording.warnings.clone();
+    all.retain(|warning| !matches!(warning.kind, Kind::LostDeliveries | Kind::WrongValues));
+    for problem in diagnose(recording) {
+        if let Problem::Failures(failures) = &problem
+            && let Some(advice) = failures.advice()
+            // Subscribers are expected to miss messages while their node is down.
+ && (failures.failure != Failure::LostDeliveries || recording.first_plan().events.is_empty())
+        {
+            let phase = failures
+                .metric
+                .phase()
+                .map(|phase| recording.first_plan().phases[phase].name.as_str());
+            all.push(
+                Warning::from(format!("{problem}. {advice}"))
+                    .at(&recording.variants[failures.variant].label, phase),
+            );
+        }
+    }
+    all
 }
 
 fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
@@ -67,14 +92,9 @@ pub(super) fn for_gate(recording: &Recording, is_baseline: bool) -> Vec<String> 
         .collect()
 }
 
-/// `sentences` are those of the figures. An answer that `is_about_keys` does not depend
+/// An answer that `is_about_keys` does not depend
 /// on speed, and beside one with stalls, the lateness of requests is a detail.
-pub(super) fn section(
-    recording: &Recording,
-    sentences: &[String],
-    is_about_keys: bool,
-    headline: &Headline,
-) -> Section {
+pub(super) fn section(recording: &Recording, is_about_keys: bool, headline: &Headline) -> Section {
     // The warning repeats the answer, unless it names a cause such as a CPU quota.
     let mut phases = recording.repetitions().flat_map(|one| &one.phases);
     let is_local = recording.first_plan().target.is_local();
@@ -86,20 +106,18 @@ pub(super) fn section(
         Kind::LateRequests if crate::headline::has_stalls(&headline.findings) => {
             Weight::AboutOtherFigures
         }
-        // The answer of a run tells of these itself.
-        Kind::FullResyncs => Weight::AboutOtherFigures,
+        // The answer tells of these itself.
+        Kind::Other if !recording.warnings.contains(warning) => Weight::AboutOtherFigures,
+        _ if headline.told_warning.as_ref() == Some(warning)
+            && weight(warning, is_about_keys) != Weight::HarmsOthers =>
+        {
+            Weight::AboutOtherFigures
+        }
         Kind::BusyMachine if is_told => Weight::AboutOtherFigures,
         _ if follows_from_busy_machine(warning, recording) => Weight::AboutOtherFigures,
         _ => weight(warning, is_about_keys),
     };
-    let warnings = sentences.iter().map(|sentence| {
-        let known = recording
-            .warnings
-            .iter()
-            .find(|one| one.to_string() == *sentence);
-        known.cloned().unwrap_or_else(|| sentence.clone().into())
-    });
-    let mut warnings: Vec<Warning> = warnings.collect();
+    let mut warnings = all(recording);
     warnings.sort_by_key(weight);
     Section::notices(warnings.iter().map(|one| Notice {
         short: match weight(one) {
@@ -109,17 +127,6 @@ pub(super) fn section(
         },
         ..Notice::warning(one.told())
     }))
-}
-
-/// The verdict on a checked run depends on its speed only through its objectives.
-pub(super) fn of_gate(recording: &Recording) -> Section {
-    let sentences: Vec<String> = recording.warnings.iter().map(Warning::to_string).collect();
-    section(
-        recording,
-        &sentences,
-        !recording.first_plan().expects_speed(),
-        &Headline::default(),
-    )
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::error::RunError;
+use super::neutral_prefix::keep_slots;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Endpoint, Operation, Plan, Target, TraceFormat};
 use cachebench_model::recording::records::PhaseRecord;
@@ -16,6 +17,18 @@ use cachebench_workload::cluster_conflicts;
 ///
 /// When a permission is missing, the server cannot be reached, or the plan cannot run on the cluster.
 pub(super) fn resolve<'a>(plan: &'a Plan, interrupt: &StopFlag) -> Result<Cow<'a, Plan>, RunError> {
+    let mut plan = with_topology(plan, interrupt)?;
+    if plan
+        .target
+        .endpoint()
+        .is_some_and(|endpoint| endpoint.cluster)
+    {
+        keep_slots(plan.to_mut());
+    }
+    Ok(plan)
+}
+
+fn with_topology<'a>(plan: &'a Plan, interrupt: &StopFlag) -> Result<Cow<'a, Plan>, RunError> {
     let endpoint = match &plan.target {
         Target::Endpoint(endpoint) if !endpoint.cluster => endpoint,
         _ => return Ok(Cow::Borrowed(plan)),

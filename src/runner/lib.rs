@@ -21,6 +21,7 @@ pub mod long_work;
 mod maxmemory;
 pub mod memory_caps;
 pub mod needs;
+mod neutral_prefix;
 mod node_figures;
 mod observer;
 mod old_rate;
@@ -114,10 +115,9 @@ pub fn run_part(
         }
     })?;
     if parts.is_some() {
-        experiment
-            .plans()
-            .try_for_each(|plan| Mode::Parts.check(plan))
-            .map_err(RunError::NotAllowed)?;
+        for plan in experiment.plans() {
+            Mode::Parts.check(plan).map_err(RunError::NotAllowed)?;
+        }
     }
     let flushes = announce_flushes(&experiment, parts.as_deref(), observer, interrupt);
     let (experiment, scaled) = &scale::to_server(experiment, traces, observer, interrupt)?;
@@ -132,16 +132,13 @@ pub fn run_part(
     run.warn(targets::take_unrestored());
     run.tell_pages();
     let targets = 0..experiment.dimension(Dimension::TARGET).labels.len();
-    let servers = targets
-        .map(|target| run.servers.get(&target).cloned())
-        .collect();
+    let servers = Vec::from_iter(targets.map(|target| run.servers.get(&target).cloned()));
     let outcome = run.part(outcome);
     let expectations = match run.is_first() {
         true => expectations::verdicts(experiment, &run.variants),
         false => Vec::new(),
     };
-    let mut repetitions = run.variants.iter().flat_map(|variant| &variant.repetitions);
-    let measured = repetitions.any(|repetition| !repetition.phases.is_empty());
+    let measured = run.variants.iter().flat_map(VariantRecord::phases).count() > 0;
     let (outcome, server) = match (outcome, run.servers.remove(&0)) {
         (outcome, Some(server)) if measured => (outcome, server),
         (Err(RunEnd::Failed(error)), _) => return Err(error),
@@ -165,6 +162,7 @@ pub fn run_part(
         seed_variation: Vec::new(),
     };
     recording.sum_up_warnings();
+    expectations::withdraw_unknown(&mut recording);
     shown_errors::hide_in_timelines(&mut recording);
     Ok(recording.masked())
 }
@@ -406,10 +404,11 @@ impl<'a> Run<'a> {
         let reservation = targets::reserve(&loads, self.interrupt);
         let reservation = reservation.map_err(|error| self.stop(error))?;
         self.warn(reservation.remarks.iter().map(|text| Warning::remark(text)));
+        self.warn(workload::omissions(experiment));
         self.warn(
             workload::warnings(experiment)
                 .into_iter()
-                .map(warnings::of_plan),
+                .map(Warning::from),
         );
         self.try_policies()?;
         self.look_at_distances();

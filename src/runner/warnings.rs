@@ -19,16 +19,6 @@ use cachebench_targets::calibrate_maxmemory::Calibration;
 use cachebench_targets::memory_overhead::MemoryOverhead;
 use cachebench_verdicts::lru_clock::Turnover;
 
-pub(super) fn of_plan(text: String) -> Warning {
-    if Plan::NO_EVENTS.iter().any(|start| text.starts_with(start)) {
-        return Warning::new(Kind::MissedEvent, text);
-    }
-    match text.starts_with(Plan::NO_READ_BACK) {
-        true => Warning::new(Kind::WritesNotChecked, text),
-        false => text.into(),
-    }
-}
-
 /// Warns that the server's counters in INFO were reset during the run.
 pub(super) fn counters_reset() -> String {
     "the server's counters started again at 0 during the run, so the numbers of evicted and expired keys are too \
@@ -171,12 +161,10 @@ pub(super) fn of_requests(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
     if record.application.is_some() {
         return Vec::new();
     }
-    let found: [(Kind, &[FigureKind], Option<String>); 5] = [
+    let found: [(Kind, &[FigureKind], Option<String>); 3] = [
         (Kind::Queued, &[Speed], queued(record)),
         (Kind::Unanswered, &[Speed, Keys, Errors], unanswered(record)),
         (Kind::Reconnected, &[Speed, Errors], reconnected(record)),
-        (Kind::WrongValues, &[Keys], not_as_written(record)),
-        (Kind::LostDeliveries, &[Speed], not_delivered(record)),
     ];
     let found = found.into_iter();
     found
@@ -300,38 +288,6 @@ fn queued(record: &PhaseRecord) -> Option<String> {
     })
 }
 
-fn not_delivered(record: &PhaseRecord) -> Option<String> {
-    let fan_out = record.fan_out.as_ref()?;
-    if fan_out.is_partial {
-        return Some("it is unknown how many deliveries to subscribers were lost, because a part of the run is missing, which published \
-             and received messages too".to_owned());
-    }
-    let cure = if fan_out.disconnected > 0 {
-        format!(
-            "{} lost the connection. If the server's log mentions output buffer limits, raise this limit in the \
-             server's configuration, as in `client-output-buffer-limit pubsub 256mb 64mb 60`",
-            counted(fan_out.disconnected, "subscriber")
-        )
-    } else {
-        "Check the server's log for failovers and closed connections".to_owned()
-    };
-    let unsure = match fan_out.undetermined {
-        0 => String::new(),
-        undetermined => format!(
-            ", and up to {} more may be lost, because {} PUBLISH commands got no reply",
-            format::count(undetermined),
-            format::count(fan_out.unanswered)
-        ),
-    };
-    (fan_out.lost + fan_out.undetermined > 0).then(|| {
-        format!(
-            "{} of {} deliveries to subscribers were lost{unsure}. {cure}",
-            format::count(fan_out.lost),
-            format::count(fan_out.expected)
-        )
-    })
-}
-
 fn slow_subscribers(record: &PhaseRecord) -> Option<String> {
     let share = record.fan_out.as_ref()?.listener_cpu_s / record.elapsed_s;
     // In a part of a run without a publisher, the phase takes no time.
@@ -361,18 +317,6 @@ fn unanswered(record: &PhaseRecord) -> Option<String> {
         )),
         _ => None,
     }
-}
-
-fn not_as_written(record: &PhaseRecord) -> Option<String> {
-    let verified = record.verified?;
-    (verified.corrupt + verified.foreign > 0).then(|| {
-        format!(
-            "values were wrong: of {} values read, {} were corrupt and {} belonged to another key. \
-             Check whether other clients write to the \
-             keys of this workload; if not, the server returns wrong data",
-            verified.values, verified.corrupt, verified.foreign
-        )
-    })
 }
 
 fn reconnected(record: &PhaseRecord) -> Option<String> {

@@ -55,6 +55,8 @@ struct Cache {
     timelines: Timelines,
     /// The accesses to each key, if the survival of keys is reported.
     accesses: Option<AccessTimes>,
+    /// The index of the phase from which on reads no longer mark keys as read.
+    first_flood: Option<usize>,
     fates: Option<Box<KeyFates>>,
     /// For each key space, the number of the key after its last one, and the reads in the current phase.
     spaces: Vec<(u64, Reads)>,
@@ -191,6 +193,7 @@ impl SimulatedCache {
                 counts: Counts::default(),
                 timelines: Timelines::default(),
                 accesses: None,
+                first_flood: None,
                 fates: None,
                 spaces: Vec::new(),
                 reads_by_space: Vec::new(),
@@ -205,8 +208,9 @@ impl SimulatedCache {
     }
 
     /// Makes the cache record the accesses to the keys with numbers below `keys`.
-    pub(super) fn with_accesses(mut self, keys: u64) -> Self {
+    pub(super) fn with_accesses(mut self, keys: u64, first_flood: Option<usize>) -> Self {
         self.cache.accesses = Some(AccessTimes::new(keys));
+        self.cache.first_flood = first_flood;
         self
     }
 
@@ -277,6 +281,9 @@ impl SimulatedCache {
     pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
         let cache = &mut self.cache;
         cache.timelines.enter(phase, began_ms);
+        if let Some(accesses) = &mut cache.accesses {
+            accesses.has_flood_begun |= cache.first_flood == Some(phase);
+        }
         if let Some(fates) = &mut cache.fates {
             fates.enter(phase..phase + 1);
         }

@@ -115,7 +115,7 @@ pub(super) fn caches(
             cache = cache.with_late_writes();
         }
         if plan.survival.probe {
-            cache = cache.with_accesses(plan.keys.count);
+            cache = cache.with_accesses(plan.keys.count, plan.first_flood());
         }
         let fates = plan
             .follows_fates()

@@ -114,26 +114,12 @@ pub(super) fn of_repetitions(
     let variants: Vec<_> = variants.collect();
     warnings.extend(rate_effects(&experiment, &variants));
     warnings.extend(without_reads(plan, &variants));
-    let verdicts = expectations::verdicts(&experiment, &variants);
-    let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
-        // Where these metrics have no value, a run would have none either, so the expectation fails as in a run.
-        let mut all = plan.expect.iter();
-        verdict.left.is_some() && verdict.right.is_some()
-            || all
-                .any(|one| one.text == verdict.text && (is_about_reads(one) || is_about_fates(one)))
-    });
-    let mut unknown: Vec<_> = unknown
-        .into_iter()
-        .map(|verdict| format!("`{}`", verdict.text))
-        .collect();
-    unknown.dedup();
-    if !unknown.is_empty() {
-        warnings.push(format!(
-            "these expectations need `cachebench run`, because a simulation does not compute their metrics: {}",
-            unknown.join(", ")
-        ));
-    }
+    let expectations = judged(&experiment, &variants, &mut warnings);
     let configuration = configuration(&experiment, settings, share);
+    let warnings = missed_events(&experiment)
+        .into_iter()
+        .chain(warnings.into_iter().map(Warning::from))
+        .collect();
     Recording {
         schema: SCHEMA.to_owned(),
         cachebench: env!("CARGO_PKG_VERSION").to_owned(),
@@ -152,13 +138,42 @@ pub(super) fn of_repetitions(
         expectations,
         experiment,
         variants,
-        warnings: warnings.into_iter().map(with_kind).collect(),
+        warnings,
         servers: Vec::new(),
         merged: Vec::new(),
         seed_variation: Vec::new(),
         parts: Vec::new(),
     }
     .masked()
+}
+
+/// Evaluates the expectations that a simulation can judge, and adds a warning about the others.
+fn judged(
+    experiment: &Experiment,
+    variants: &[VariantRecord],
+    warnings: &mut Vec<String>,
+) -> Vec<cachebench_model::recording::records::Verdict> {
+    let plan = experiment.first();
+    let verdicts = expectations::verdicts(experiment, variants);
+    let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
+        // Where these metrics have no value, a run would have none either, so the expectation fails as in a run.
+        let mut all = plan.expect.iter();
+        verdict.left.is_some() && verdict.right.is_some()
+            || all
+                .any(|one| one.text == verdict.text && (is_about_reads(one) || is_about_fates(one)))
+    });
+    let mut unknown: Vec<_> = unknown
+        .into_iter()
+        .map(|verdict| format!("`{}`", verdict.text))
+        .collect();
+    unknown.dedup();
+    if !unknown.is_empty() {
+        warnings.push(format!(
+            "these expectations need `cachebench run`, because a simulation does not compute their metrics: {}",
+            unknown.join(", ")
+        ));
+    }
+    expectations
 }
 
 /// Returns what a comparison with another recording must show: the server whose memory per key counts and the share of the keys
@@ -197,23 +212,20 @@ fn configuration(
 }
 
 /// Without its events, a simulation does not show what the workload asks, so a gate must not pass it.
-fn with_kind(text: String) -> Warning {
-    if text.starts_with("`events`") {
-        Warning::new(Kind::MissedEvent, text)
-    } else {
-        text.into()
-    }
+fn missed_events(experiment: &Experiment) -> Option<Warning> {
+    let mut plans = experiment.plans();
+    Kind::MissedEvent.of(plans.find_map(|plan| Mode::Simulate.warning_about_events(plan)))
 }
 
 fn about_workload(experiment: &Experiment) -> Vec<String> {
     let mut warnings = warnings_without_server(experiment);
-    // Only a run reads its writes back after a failover, so the warning that it cannot do so does not apply here.
-    warnings.retain(|text| !text.starts_with(Plan::NO_READ_BACK));
     warnings.extend(
         experiment
             .plans()
             .flat_map(|plan| Mode::Simulate.warnings(plan)),
     );
+    let events = missed_events(experiment).map(|warning| warning.text);
+    warnings.retain(|text| Some(text) != events.as_ref());
     warnings.extend(experiment.first().unchecked_survival());
     distinct(warnings)
 }

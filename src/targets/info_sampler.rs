@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use super::admin_connection::{Control, Info, SAMPLED_SECTIONS, at_once};
 use super::error::{TargetError, start_thread};
+use super::memcached::slabs;
 use super::polls::{Poll, Polls};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::server_address::Peer;
@@ -363,7 +364,10 @@ impl Watcher {
         self.used_bytes.store(sum("used_memory"), Ordering::Relaxed);
         self.samples.push(Sample {
             at_s,
-            used_memory_bytes: sum("used_memory"),
+            used_memory_bytes: now
+                .iter()
+                .map(|info| slabs::memory_bytes(info).unwrap_or_else(|| info.count("used_memory")))
+                .sum(),
             rss_bytes,
             keys: now.iter().map(Info::keys).sum(),
             evicted_keys: total(|counters| counters.evicted_keys),

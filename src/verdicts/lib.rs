@@ -6,4 +6,5 @@ pub mod findings;
 pub mod gate;
 pub mod history;
 pub mod lru_clock;
+pub mod problems;
 pub mod verdict;

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::difference::{Difference, Doubt};
-use crate::gate::ab;
+use crate::gate::expectations;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning::Kind;
 
@@ -30,14 +30,6 @@ impl Passage {
             | Difference::Within(_)
             | Difference::Unclear(Doubt::Luck) => Self::Passed,
             Difference::Unclear(_) | Difference::NotCompared(_) => Self::CannotTell,
-        }
-    }
-
-    pub fn of_ab_test(verdict: ab::Verdict) -> Self {
-        match verdict {
-            ab::Verdict::Worse => Self::Failed,
-            ab::Verdict::Same | ab::Verdict::Better => Self::Passed,
-            ab::Verdict::CannotTell => Self::CannotTell,
         }
     }
 
@@ -132,8 +124,10 @@ impl Ending {
 
     /// How a run without a gate has ended. Only its expectations are checked.
     pub fn of_run(recording: &Recording) -> Self {
-        let unmet = recording.expectations.iter().filter(|one| !one.held);
-        let passages = unmet.map(|one| Passage::failed_unless(recording.is_inconclusive(one)));
+        let passages = recording
+            .expectations
+            .iter()
+            .map(|verdict| expectations::passage(recording, verdict));
         Self::of(
             Passage::worst(passages),
             &recording.outcome,

@@ -41,6 +41,8 @@ pub(super) struct Context<'a> {
     pub(super) shares_tls: bool,
     /// Whether the workload is only simulated, and no server is contacted.
     pub(super) is_simulated: bool,
+    /// See [`Plan::ignored_events`](plan::Plan::ignored_events).
+    pub(super) ignored_events: RefCell<Option<String>>,
     pub(super) compared: &'a dyn Variants,
     /// The index of the variant that is checked.
     pub(super) variant: usize,

@@ -69,7 +69,7 @@ pub use edits::{overridden, precedence::set_for};
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
 pub use resolved::Resolved;
-pub use warnings::{default_sizes, warnings, warnings_without_server};
+pub use warnings::{default_sizes, omissions, warnings, warnings_without_server};
 pub use warnings::{has_times, snapshot};
 
 pub use directives::{ABOUT_LRU, NO_EVICTION, POLICIES, POLICY, USUAL_POLICY, full_policy};
@@ -278,6 +278,7 @@ impl Loader {
         let context = Context {
             problems: &self.problems,
             warnings: RefCell::default(),
+            ignored_events: RefCell::default(),
             files: &files,
             document: start_of(&tree),
             name: name_of(file),

@@ -12,6 +12,7 @@ use cachebench_model::plan::{
     Action, Capacity, ClockKind, Experiment, GeneratedValues, LRU_TICK, Load, Operation, Phase,
     Plan, SizeDistribution, Target, TraceFormat, Values,
 };
+use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::{Family, PolicyKind};
 use cachebench_support::lists::distinct;
 use cachebench_support::words;
@@ -26,6 +27,17 @@ pub fn warnings(experiment: &Experiment) -> Vec<String> {
     let evictions = nothing_is_evicted(experiment);
     let all = warnings_without_server(experiment).into_iter();
     distinct(all.chain(evictions).chain(of_runs.flatten()))
+}
+
+/// The warnings about what a run of `experiment` leaves out, which keep a gate from passing.
+pub fn omissions(experiment: &Experiment) -> Vec<Warning> {
+    let all = experiment.plans().flat_map(|plan| {
+        [
+            Kind::MissedEvent.of(plan.ignored_events.clone()),
+            Kind::WritesNotChecked.of(plan.unchecked_writes.clone()),
+        ]
+    });
+    distinct(all.flatten())
 }
 
 /// Those of the [`warnings`] that also hold for a simulation, which chooses its own caches and has no replies.

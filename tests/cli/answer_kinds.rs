@@ -90,10 +90,7 @@ fn chance_errors_and_an_early_end_make_no_winner() {
         "The hit ratio was 48% with allkeys-lfu. allkeys-lru refused writes (OOM), and is therefore not ranked."
     );
     recording.outcome = cachebench_model::recording::records::Outcome::Interrupted;
-    assert!(
-        answer(&recording)
-            .starts_with("The run ended early, so these figures are incomplete. The hit ratio was")
-    );
+    assert!(answer(&recording).contains(". The run ended early, so these figures are incomplete."));
     recording
         .variants
         .iter_mut()
@@ -154,7 +151,7 @@ fn only_checked_writes_are_called_kept() {
     ] {
         let answer = with(operations);
         assert!(
-            answer.ends_with("No acknowledged write was lost."),
+            answer.ends_with("No key lost its last acknowledged write."),
             "{answer}"
         );
     }
@@ -189,7 +186,7 @@ survival: {}
         "{answer}"
     );
     assert!(
-        answer.ends_with(". 20 acknowledged writes were lost."),
+        answer.ends_with(". The server lost at least 20 acknowledged writes."),
         "{answer}"
     );
 }
@@ -406,5 +403,8 @@ fn a_limit_is_not_ranked_as_the_memory_that_a_variant_needs() {
         "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { memory-like: none, maxmemory-policy: allkeys-lru, maxmemory: 100kb } }\n\
          keys: { count: 1000 }\nphases: [ save: { pipeline: 10 } ]",
     ));
-    assert!(told.starts_with("The keys did not fit"), "{told}");
+    assert!(
+        told.ends_with("so the peak memory is only the limit."),
+        "{told}"
+    );
 }

@@ -705,11 +705,11 @@ fn hit_ratios_after_events() {
     );
     let of = |space| percent(hits_of(restart.only(), "after", space));
     restart.has([
-        "Master 1 restarted empty",
         "prices",
         &of("prices"),
         "products",
         &of("products"),
+        "Master 1 restarted empty",
     ]);
 }
 

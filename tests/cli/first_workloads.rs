@@ -153,7 +153,9 @@ fn guessed_lines_work_or_lead_to_one_that_does() {
         )
         .stdout;
     assert!(
-        small.contains("The keys did not fit into the memory with 500 keys"),
+        small
+            .replace('\n', " ")
+            .contains("The keys did not fit into the memory with 500 keys"),
         "{small}"
     );
 

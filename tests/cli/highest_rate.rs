@@ -105,7 +105,7 @@ fn an_objective_that_no_rate_meets_is_the_answer() {
     assert!(
         ending
             .stdout
-            .contains("No rate met hit_ratio > 99%, not even 100 requests/s."),
+            .contains("No rate met hit_ratio > 99%, not even 100 requests/s, and the expectation"),
         "{}",
         ending.stdout
     );

@@ -55,6 +55,7 @@ mod page;
 mod peers;
 mod pictures;
 mod planning;
+mod problems;
 mod production;
 mod promises;
 mod reactions;

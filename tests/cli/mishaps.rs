@@ -12,7 +12,8 @@ use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::RunError;
 use cachebench_runner::ab_test::{AbProgress, Timing};
 use cachebench_stored::read;
-use cachebench_verdicts::gate::ab::{Rules, Verdict};
+use cachebench_verdicts::difference::Difference;
+use cachebench_verdicts::gate::ab::Rules;
 use cachebench_workload as workload;
 
 use crate::common::wait::Deadline;
@@ -226,7 +227,7 @@ fn an_interrupted_comparison_of_two_targets_keeps_its_pairs() {
     let kept = stopped_after(3).expect("three pairs");
     assert_eq!(kept.outcome, Outcome::Interrupted);
     assert_eq!((kept.samples.len(), kept.judgement.pairs), (3, 3));
-    assert_eq!(kept.judgement.overall(), Verdict::CannotTell);
+    assert_eq!(kept.judgement.overall(), Difference::INCONCLUSIVE);
     assert!(matches!(stopped_after(0), Err(RunError::Interrupted)));
 }
 

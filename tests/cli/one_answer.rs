@@ -114,11 +114,8 @@ pub(crate) fn must_agree(recording: &Recording) {
     let tiles = between(&page, "<dl class=\"tiles\"", "</dl>")
         .split("<b>")
         .skip(1);
-    // What a run could not check or do is no result.
-    let results = told
-        .split(". ")
-        .filter(|one| !one.starts_with("It is unknown") && !one.starts_with("Only "));
-    let mut wanted: BTreeSet<String> = results.flat_map(numbers).collect();
+    // Later sentences explain the finding, and have figures of their own.
+    let mut wanted = numbers(told.split(". ").next().unwrap());
     wanted.extend(tiles.flat_map(|rest| numbers(between(rest, "", "</b>"))));
 
     for table in tables {
@@ -174,7 +171,7 @@ fn the_smallest_size_that_meets_the_objective_is_named() {
     for (sizes, start) in [
         (
             "maxmemory: [4mb, 50kb, 1mb]",
-            "For 90% hits you need maxmemory 1mb. Only the given sizes were tried",
+            "For 90% hits you need maxmemory 1mb, and the expectation `read.hit_ratio >= 90%` was not met with maxmemory 50kb. Only the given",
         ),
         (
             "capacity: [{ bytes: 1mb }, { bytes: 50kb }]",

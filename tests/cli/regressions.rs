@@ -365,7 +365,7 @@ fn what_a_run_could_not_check_is_inconclusive() {
             "values: { fixed: 100b, verify: true }",
             "save: { keys: a }, read: { keys: a, operations: 'GETEX {key} PERSIST' }",
             "errors==0",
-            "corrupt",
+            "read.corrupt",
         ),
     ] {
         let place = Place::with(&format!(
@@ -375,7 +375,17 @@ fn what_a_run_could_not_check_is_inconclusive() {
             &place,
             &format!("workload.yaml --objective {objective} --out new"),
         );
-        assert_eq!(with_outcome(&result, "cannot_tell"), [name], "{result:#}");
+        // A missed event also leaves the objective of each phase unknown.
+        let objectives = if name.starts_with("event") {
+            &["save: errors==0", "read: errors==0"][..]
+        } else {
+            &[]
+        };
+        assert_eq!(
+            with_outcome(&result, "cannot_tell"),
+            [objectives, &[name]].concat(),
+            "{result:#}"
+        );
     }
 }
 

@@ -457,7 +457,7 @@ expect: [site.peak_misses == 50]",
 }
 
 #[test]
-fn a_simulation_without_its_events_says_so_first_and_passes_no_gate() {
+fn a_simulation_without_its_events_says_so_and_passes_no_gate() {
     let place = Place::with(
         "question: What does a restart cost?
 target: { embedded-cluster: { masters: 3, replicas: 0 } }
@@ -467,7 +467,7 @@ phases: [ read: { name: day, keys: uniform, on_miss: set, rate: 100/s, for: 1m }
 events: [ { phase: day, at: 10s, restart: master 1 } ]",
     );
     let answer = place.must_end(0, "simulate workload.yaml --out out").stdout;
-    let start = "What does a restart cost?\nThe events were not simulated";
+    let start = "risk: `events` were not simulated";
     assert!(answer.contains(start), "{answer}");
     place.must_end(4, "gate out --strict --objective day.hit_ratio>50%");
 }

@@ -183,7 +183,7 @@ fn a_cache_that_will_refuse_writes_and_a_cold_larger_size_are_named() {
     };
     let refusing = answer("--capacity 8mb --policy noeviction");
     assert!(
-        refusing.starts_with("\"Not steady") && refusing.contains("refuses writes"),
+        refusing.contains("Not steady") && refusing.contains("refuses writes"),
         "{refusing}"
     );
     let searched = answer("--objective hit_ratio>=45%");
@@ -198,21 +198,6 @@ fn bench_says_that_a_refilled_cache_was_not_warm() {
     let line = "bench embedded --keys 20k --zipf 0.9 -d 100 -c 1 -n 4000 --set phases.mix.on_miss=set --set policy=allkeys-lru --set capacity=2mb";
     let screen = Place::with("").must_end(0, line).stdout;
     assert!(screen.contains("Not steady"), "{screen}");
-}
-
-#[test]
-fn a_gate_says_that_single_runs_with_evictions_differ_by_chance() {
-    let place = Place::with(
-        "target: { embedded: { clock: real } }\ncapacity: { keys: 1000 }\npolicy: allkeys-random\nkeys: 2000\nvalues: 100b\n\
-         phases: [ save: { warm_up: true }, read: { keys: uniform, count: 2000 } ]",
-    );
-    place.must_end(0, "run workload.yaml --out base");
-    let line = "gate workload.yaml --baseline base/recording.json --tolerance hit_ratio=1% --set capacity.keys=300";
-    let screen = place.must_end(3, line).stdout;
-    assert!(
-        screen.contains("by chance") && screen.contains("The baseline is a single run"),
-        "{screen}"
-    );
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn plan_changes_its_workload() {
 }
 
 #[test]
-fn a_real_server_without_room_or_without_a_policy_says_so_first() {
+fn a_real_server_without_room_or_without_a_policy_says_so() {
     if crate::common::program_or_skip("redis-server", "a small or old server").is_none() {
         return;
     }
@@ -112,7 +112,7 @@ fn a_real_server_without_room_or_without_a_policy_says_so_first() {
     let line = "run workload.yaml --target spawn:redis-server --capacity 700kb";
     let said = place.must_end(0, line).stdout;
     assert!(
-        said.contains("Hardly any keys fit") && !said.contains("almost random"),
+        said.contains("risk: Raise `maxmemory`") && !said.contains("almost random"),
         "{said}"
     );
     let said = place

@@ -10,8 +10,9 @@ use cachebench_model::plan::{Address, Endpoint, Target};
 use cachebench_model::recording::records::Outcome;
 use cachebench_runner::RunError;
 use cachebench_runner::ab_test::{AbProgress, Timing};
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::AbResult;
-use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules, Verdict};
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules};
 use cachebench_workload as workload;
 use embedded_server::server::fault_injection::{Fault, Rule};
 use embedded_server::{Config, Handle, Options, Server};
@@ -91,7 +92,7 @@ fn result(plans: &[Experiment; 2], rules: &Rules) -> AbResult {
     tested(plans, (rules, None), |_| ()).expect("a result")
 }
 
-fn verdicts(result: &AbResult) -> Vec<Verdict> {
+fn verdicts(result: &AbResult) -> Vec<Difference> {
     let judgement = &result.judgement;
     assert_eq!(result.outcome, Outcome::Complete);
     judgement
@@ -114,7 +115,7 @@ fn rare_stalls_fail() {
     let result = tested(&plans, (&only(&[AbMetric::Stall]), None), stall).expect("a result");
     assert_eq!(
         verdicts(&result),
-        [Verdict::Worse],
+        [Difference::Worse],
         "{:?}",
         result.judgement
     );
@@ -132,11 +133,11 @@ fn more_cpu_time_fails_and_less_is_better_and_neither_changes_hits_or_memory() {
         AbMetric::Memory,
     ]);
     for (servers, cpu) in [
-        ([&usual, &slow], Verdict::Worse),
-        ([&slow, &usual], Verdict::Better),
+        ([&usual, &slow], Difference::Worse),
+        ([&slow, &usual], Difference::Better),
     ] {
         let result = result(&servers.map(|server| plan_at(server, FILLING)), &rules);
-        let expected = [Verdict::Same, cpu, Verdict::Same];
+        let expected = [Difference::Same, cpu, Difference::Same];
         assert_eq!(verdicts(&result), expected, "{:?}", result.judgement);
         assert_eq!(result.judgement.overall(), cpu);
     }
@@ -154,7 +155,10 @@ phases: [ mix: {{ operations: 'HSET {{key}} a 1 b 2 c 3 d 4 e 5', keys: uniform,
         );
         workload::parse(&yaml).expect("a workload without flaws")
     };
-    for (entries, verdict) in [([128, 0], Verdict::Worse), ([0, 128], Verdict::Better)] {
+    for (entries, verdict) in [
+        ([128, 0], Difference::Worse),
+        ([0, 128], Difference::Better),
+    ] {
         let result = result(&entries.map(plan), &only(&[AbMetric::Memory]));
         assert_eq!(verdicts(&result), [verdict], "{:?}", result.judgement);
     }
@@ -180,7 +184,7 @@ fn equal_external_servers_pass_whatever_else_they_hold() {
     let result = result(&plans, &rules);
     assert_eq!(
         verdicts(&result),
-        [Verdict::Same; 3],
+        [Difference::Same; 3],
         "{:?}",
         result.judgement
     );
@@ -208,7 +212,7 @@ fn one_server_is_not_compared_with_itself_in_what_it_shares() {
     let result = result(&plans, &only(&shared));
     assert!(result.is_one_server);
     assert_eq!(result.judgement.missing, shared);
-    assert_eq!(result.judgement.overall(), Verdict::CannotTell);
+    assert_eq!(result.judgement.overall(), Difference::INCONCLUSIVE);
 }
 
 #[test]
@@ -226,7 +230,12 @@ fn the_memory_of_a_cluster_is_that_of_all_nodes() {
     let mut rules = only(&[AbMetric::Memory]);
     rules.tolerances = vec![(AbMetric::Memory, Amount::Relative(0.3))];
     let result = result(&plans, &rules);
-    assert_eq!(verdicts(&result), [Verdict::Same], "{:?}", result.judgement);
+    assert_eq!(
+        verdicts(&result),
+        [Difference::Same],
+        "{:?}",
+        result.judgement
+    );
 }
 
 #[test]
@@ -249,7 +258,7 @@ fn the_time_limit_ends_a_test_with_what_was_measured() {
     assert!(result.is_out_of_time && verdicts(&result).is_empty());
     assert_eq!(
         (result.judgement.pairs, result.judgement.overall()),
-        (2, Verdict::CannotTell)
+        (2, Difference::INCONCLUSIVE)
     );
     let endless = "keys: { count: 10 }\nphases: [ mix: { operations: get, count: 1000M }, read ]\n";
     let limit = Some(Duration::from_millis(100));

@@ -154,7 +154,7 @@ phases: [ save: { keys: all }, mix: { operations: { incr: 50%, llen: 50% }, coun
     let why = "ERR value is not an integer or out of range";
     assert_eq!(mix.unspecific_error.as_deref(), Some(why));
     let figures = Figures::new(&recording);
-    let summary = text::summary(&recording, &figures, 80).replace('\n', " ");
+    let summary = text::summary(&recording, &figures, 200);
     assert!(
         summary.contains(&format!("({why} and WRONGTYPE)")),
         "{summary}"

@@ -1,7 +1,9 @@
 //! Tests publish/subscribe on the embedded server and on redis-server: every delivery must be counted.
 
 use cachebench_model::recording::records::{FanOutRecord, Recording};
+use cachebench_report::figures::Figures;
 use cachebench_runner::Event;
+use cachebench_verdicts::problems::{Problem, diagnose};
 use cachebench_workload as workload;
 
 use crate::common::Server;
@@ -150,14 +152,8 @@ phases: [ fan_out: { channels: 2, subscribers: 4, count: 20k, rate: 10k/s } ]
     assert!(record.lost > 0, "{record:?}");
     assert_eq!(record.delivered + record.lost, record.expected);
     assert!(record.reached < record.expected && record.delivered <= record.reached);
-    assert!(
-        recording
-            .warning_sentences()
-            .iter()
-            .any(|warning| warning.contains("1 subscriber lost")),
-        "{:?}",
-        recording.warning_sentences()
-    );
+    let told = Figures::new(&recording).warnings.concat();
+    assert!(told.contains("client-output-buffer-limit"), "{told}");
 }
 
 /// If a message got no reply, it is unknown whether the server published it. Its deliveries are counted separately and
@@ -195,15 +191,10 @@ phases: [ fan_out: { channels: 2, subscribers: 5, count: 100k, clients: 3, pipel
         record.expected + record.doubtful,
         record.delivered + record.lost + record.undetermined
     );
-    assert_eq!(
-        recording
-            .warning_sentences()
-            .iter()
-            .any(|one| one.contains("more may be lost")),
-        record.undetermined > 0,
-        "{:?}",
-        recording.warning_sentences()
-    );
+    let is_open = diagnose(&recording)
+        .iter()
+        .any(|problem| matches!(problem, Problem::Unchecked(_)));
+    assert_eq!(is_open, record.undetermined > 0);
 }
 
 /// Sends a CLIENT command, such as CLIENT KILL.

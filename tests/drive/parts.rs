@@ -433,9 +433,12 @@ expect: [ whole.lost == 0, cut.lost == 0 ]
     assert!(!deliveries[0].is_partial && deliveries[1].is_partial);
     assert_eq!(deliveries[1].lost, 0);
     assert!(deliveries[1].published > 400, "the other parts went on");
-    let sentences = recording.warning_sentences();
-    let mut warnings = sentences.iter();
-    assert!(warnings.any(|one| one.contains("it is unknown how many deliveries")));
+    let problems = cachebench_verdicts::problems::diagnose(&recording);
+    assert!(problems.iter().any(|problem| {
+        problem
+            .to_string()
+            .contains("unknown whether all deliveries arrived")
+    }));
     let held: Vec<_> = recording.expectations.iter().map(|one| one.held).collect();
     assert_eq!(
         held,

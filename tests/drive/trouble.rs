@@ -11,7 +11,7 @@ use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::Event;
 use cachebench_runner::ab_test::{AbProgress, Timing};
 use cachebench_verdicts::gate::ab::Rules;
-use cachebench_verdicts::gate::unanswered::decide;
+use cachebench_verdicts::problems::{Problem, diagnose};
 use cachebench_workload as workload;
 
 use crate::common::program_or_skip;
@@ -131,7 +131,13 @@ expect: [mix.unanswered == 20, mix.errors == 20, mix.error_rate > 0%]
     for own in recording.experiment.plans_mut() {
         own.expect.clear();
     }
-    assert_eq!(decide(&recording)[0].unanswered, 20);
+    let problems = diagnose(&recording);
+    assert!(
+        problems
+            .iter()
+            .any(|problem| matches!(problem, Problem::Failures(failures) if failures.count == 20)),
+        "{problems:?}"
+    );
 }
 
 /// Requests that wait because no connection is free, here during a pause of the server, do not count as sent late by

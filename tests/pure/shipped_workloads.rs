@@ -266,6 +266,7 @@ fn each_workload_runs_unchanged_on_a_spawned_server() {
                     rate_source: here.rate_source,
                     ignored_settings: here.ignored_settings.clone(),
                     warnings: here.warnings.clone(),
+                    ignored_events: here.ignored_events.clone(),
                     // Acknowledged writes are verified only in workloads with events, which need versions in the values.
                     read_back: here.read_back,
                     values: here.values.clone(),

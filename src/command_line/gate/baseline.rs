@@ -71,7 +71,7 @@ pub(super) fn compare(
         );
         update(&mut compared, candidate);
     }
-    let is_exact = exact::nondeterminism_reason_of_pair(baseline, candidate).is_none();
+    let is_exact = exact::repeat_exactly(baseline, candidate);
     // Another person's server gets no load that the workload does not state.
     let may_run_again = !exact::is_simulated(candidate)
         && !candidate

@@ -26,7 +26,9 @@ use super::options::objective_args::{self, ObjectiveArgs};
 use super::options::password;
 use super::options::shared::{Out, PrintWorkload, Quiet};
 use super::report::key_patterns::{self, NameArgs};
-use super::run::{open_files_limit::raise_open_files_limit, provenance, runs, test_runs};
+use super::run::{
+    open_files_limit::raise_open_files_limit, provenance, runs, steadiness, test_runs,
+};
 use super::source::file_kind::Input;
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
@@ -459,7 +461,7 @@ fn require_a_check(
     let is_speed = |metric| figures::depends_on_speed(plan, metric);
     let asks_only_for_speed = !plan.answer.is_empty()
         && plan.answer_metrics().all(is_speed)
-        && exact::nondeterminism_reason_of_plan(experiment).is_some();
+        && !experiment.plans().all(exact::is_deterministic);
     let why = match baseline {
         None => ADD_A_CHECK,
         Some(_) if asks_only_for_speed && tolerances.is_empty() => {
@@ -469,6 +471,25 @@ fn require_a_check(
         Some(_) => return Ok(()),
     };
     Err(BadInput(format!("there is nothing to check: {why}")).into())
+}
+
+fn drive(
+    arguments: &Arguments,
+    experiment: &Experiment,
+    interrupt: &StopFlag,
+) -> Result<Recording, RunError> {
+    let mut progress = Progress::new(experiment, *arguments.quiet);
+    let mut recording = runs::drive(
+        experiment,
+        arguments.changes.traces(),
+        &mut progress,
+        interrupt,
+    )?;
+    // Only an objective depends on how warm the cache was, because a baseline was as cold as the candidate.
+    if !recording.expectations.is_empty() {
+        steadiness::judge_run(&mut recording, experiment);
+    }
+    Ok(recording)
 }
 
 fn run_checks(
@@ -482,10 +503,8 @@ fn run_checks(
         (_, None) => signals::on_signals(),
     };
     let traces = arguments.changes.traces();
-    let mut run = |experiment: &Experiment, interrupt: &StopFlag| {
-        let mut progress = Progress::new(experiment, *arguments.quiet);
-        runs::drive(experiment, traces, &mut progress, interrupt)
-    };
+    let mut run =
+        |experiment: &Experiment, interrupt: &StopFlag| drive(arguments, experiment, interrupt);
     let rerun = |experiment| baseline::Rerun {
         experiment,
         traces: traces.clone(),

@@ -79,6 +79,8 @@ fn renewed(baseline: &Experiment, current: &Experiment, is_changed: bool) -> Exp
         let current = &current.variant(label).plan;
         let own = &mut variant.plan;
         same_templates::renew(own, current);
+        own.survival.clone_from(&current.survival);
+        own.following.implied_groups = current.following.implied_groups;
         own.capacity_tolerance = own.capacity_tolerance.max(current.capacity_tolerance);
         // The gate has refused a baseline with other values.
         for (file, now) in own

@@ -11,6 +11,7 @@ use cachebench_planning::steady::{Cache, Caches};
 use cachebench_simulator::{CacheSetting, Policy, variants};
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{phases, select};
+use cachebench_verdicts::gate::expectations;
 use cachebench_workload::POLICY;
 
 /// Returns `None` unless the answer is a hit ratio or a memory figure of traffic that may have a steady state.
@@ -18,7 +19,7 @@ fn answered(recording: &Recording) -> Option<Answered> {
     let plan = recording.first_plan();
     let answer = unsteady::applies(recording).then(|| select::answer(recording))?;
     let deciding = answer.findings.first().and_then(|finding| finding.about);
-    let metrics: Vec<_> = plan.answer_metrics().chain(deciding).collect();
+    let metrics: Vec<_> = plan.named_metrics().chain(deciding).collect();
     let of_hits = metrics.iter().filter_map(|metric| match metric {
         AnyMetric::Phase(phase, _, PhaseMeasure::HitRatio | PhaseMeasure::Misses) => Some(*phase),
         _ => None,
@@ -26,7 +27,9 @@ fn answered(recording: &Recording) -> Option<Answered> {
     let memory = metrics.iter().any(|metric| {
         matches!(
             metric,
-            AnyMetric::Run(RunMeasure::UsedMemory | RunMeasure::FinalMemory)
+            AnyMetric::Run(
+                RunMeasure::UsedMemory | RunMeasure::FinalMemory | RunMeasure::EvictedKeys
+            )
         )
     });
     let hit_ratio = answer.topic == Topic::HitRatio || of_hits.clone().next().is_some();
@@ -62,6 +65,7 @@ pub(crate) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) 
     {
         unsteady::mark(recording, answered, &caches);
     }
+    expectations::withdraw_unknown(recording);
 }
 
 pub(crate) fn judge_run(recording: &mut Recording, experiment: &Experiment) {
@@ -74,6 +78,7 @@ pub(crate) fn judge_run(recording: &mut Recording, experiment: &Experiment) {
             .collect();
         unsteady::mark(recording, answered, &caches);
     }
+    expectations::withdraw_unknown(recording);
 }
 
 /// What the workload leaves open is as the server has shown it.

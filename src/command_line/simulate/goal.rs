@@ -2,7 +2,8 @@
 
 use crate::command_line::options::{self, objective_args::ObjectiveArgs};
 use crate::command_line::plan::sources;
-use cachebench_model::plan::Experiment;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::{Expectation, Experiment};
 use cachebench_planning::goal::{Sought, database_objective};
 use cachebench_support::input::BadInput;
 
@@ -62,7 +63,25 @@ impl Goal {
             objective.push(database_objective(experiment.first(), limit)?);
         }
         experiment.plans_mut().for_each(|plan| plan.expect.clear());
-        ObjectiveArgs { objective }.add_to(experiment)
+        ObjectiveArgs { objective }.add_to(experiment)?;
+        let mut metrics = experiment
+            .first()
+            .expect
+            .iter()
+            .flat_map(Expectation::metrics);
+        if self.finds_size()
+            && metrics.all(|metric| {
+                matches!(
+                    metric,
+                    AnyMetric::Run(RunMeasure::UsedMemory | RunMeasure::FinalMemory)
+                )
+            })
+        {
+            let why = "--objective searches for the smallest cache, and any cache that is small enough meets a limit for memory. To check \
+                       the memory that the keys need, write the limit under `expect`, as in --set 'expect=[server.used_memory < 1gb]'";
+            return Err(BadInput(why.to_owned()).into());
+        }
+        Ok(())
     }
 
     /// The options as a command line has them.

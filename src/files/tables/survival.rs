@@ -120,7 +120,7 @@ fn groups_of(plan: &Plan, key: u64) -> String {
         .survival
         .groups
         .iter()
-        .filter(|group| group.keys.contains(&key))
+        .filter(|group| group.contains(key))
         .map(|group| group.name.as_str());
     names.collect::<Vec<_>>().join("|")
 }

@@ -117,9 +117,11 @@ impl Translator {
         let last = match words {
             [b"INFO", sections @ ..] => {
                 ask("", STATS);
-                // The samples during a run name their sections, and need only the counters.
+                // The samples during a run name their sections, and need no settings.
                 if sections.is_empty() {
                     ask("settings", SETTINGS);
+                }
+                if sections.is_empty() || sections.contains(&b"memory".as_slice()) {
                     ask("slabs", SLABS);
                 }
                 Expected::Info

@@ -262,6 +262,13 @@ impl Load {
             && self.until == each_once
     }
 
+    /// Whether the load sends a request for each of its keys.
+    pub fn takes_each_key(&self) -> bool {
+        let keys = self.keys.end.saturating_sub(self.keys.start);
+        self.order == KeyDistribution::Sequential
+            && self.until.count().is_some_and(|count| count >= keys)
+    }
+
     /// Whether a replay may write a key after its miss although the trace shows no such write.
     pub fn fills(&self) -> bool {
         self.operations

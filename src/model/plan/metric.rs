@@ -301,7 +301,7 @@ catalogue! {
         "survival.fidelity" as "agreement with exact LRU" => Fidelity, Share, Higher, Mean, Keys, Survival;
         /// The number of keys that the server evicted.
         "server.evicted_keys" as "evicted keys" => EvictedKeys, Count, Lower, Mean, Keys, Server;
-        /// The highest `used_memory` of the server that was sampled.
+        /// The highest `used_memory` of the server that was sampled. For memcached, these are its pages and its hash table.
         "server.used_memory" as "peak memory" => UsedMemory, Bytes, Lower, Max, Keys, Server;
         /// The highest resident memory of the server that was sampled. It is unknown for an embedded server and in a simulation.
         "server.resident_memory" as "peak resident memory" => ResidentMemory, Bytes, Lower, Max, Keys, Server;

@@ -104,10 +104,10 @@ pub use time_notation::TimeNotation;
 pub use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
 
 impl Plan {
-    /// Begins the warning of a plan with events whose writes cannot be read back.
-    pub const NO_READ_BACK: &str = "the run does not look for lost writes";
-    /// The same for events that the target of the command line cannot have.
-    pub const NO_EVENTS: [&str; 2] = ["the run ignores the `events`", "the run ignores the events"];
+    /// The index of the first phase that floods the cache.
+    pub fn first_flood(&self) -> Option<usize> {
+        self.phases.iter().position(|phase| phase.is_flood)
+    }
 
     /// The indices of the phase `phase` and of those that run in parallel with it.
     pub fn together_with(&self, phase: usize) -> std::ops::Range<usize> {
@@ -392,6 +392,16 @@ pub struct Group {
     pub name: String,
     /// The numbers of the keys in the group.
     pub keys: Range<u64>,
+    /// If present, the group has only those of its `keys` that were read before the first flood (true), or only the others (false).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub was_read: Option<bool>,
+}
+
+impl Group {
+    /// Whether the plan alone shows that `key` belongs to the group.
+    pub fn contains(&self, key: u64) -> bool {
+        self.was_read.is_none() && self.keys.contains(&key)
+    }
 }
 
 /// A condition that the results must meet, such as `mix.hit_ratio > 90%`.

@@ -156,6 +156,12 @@ pub struct Plan {
     /// Warnings about the workload as a whole, and about what the command line replaces in it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub warnings: Vec<String>,
+    /// The warning about events of the workload that its target cannot have.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub ignored_events: Option<String>,
+    /// The warning about a workload with events whose writes cannot be read back.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub unchecked_writes: Option<String>,
     /// What a stored plan says about settings that this version cannot read.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unknown_settings: Vec<String>,
@@ -204,7 +210,7 @@ impl Plan {
             // These change no request of a phase.
             name: _, question: _, labels: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
-            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
+            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, ignored_events: _, unchecked_writes: _, read_back: _,
         } = self;
         let mut value_options = value_options.clone();
         // The hash of a file stands for it, wherever it is.
@@ -268,7 +274,7 @@ impl Plan {
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawn_command: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
-            ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
+            ignored_settings: _, warnings: _, ignored_events: _, unchecked_writes: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
         *target = Target::Embedded {
             clock: ClockKind::Real,
@@ -297,7 +303,7 @@ impl Plan {
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
-            answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
+            answer: _, ignored_settings: _, warnings: _, ignored_events: _, unchecked_writes: _, unknown_settings: _, has_early_elements: _,
         } = self;
         mask_target(target);
         spawn_command.mask();

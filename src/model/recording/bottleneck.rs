@@ -6,6 +6,9 @@ use super::records::PhaseRecord;
 use super::stalls::Cause;
 use super::starved::BUSY;
 
+/// A server keeps up with a rate if it answers this share of the scheduled requests.
+pub const KEEPS_UP: f64 = 0.95;
+
 /// The share of the time in which a quota must have stopped the server. A quota that it does not use up stops it not at all.
 const THROTTLED_MIN: f64 = 0.05;
 

@@ -522,6 +522,8 @@ fn template(before: &str) -> Template {
 
 fn flood_plan() -> Plan {
     Plan {
+        ignored_events: None,
+        unchecked_writes: None,
         following: Default::default(),
         stop_if: Vec::new(),
         name: "lru_flood".to_owned(),
@@ -582,6 +584,7 @@ fn flood_plan() -> Plan {
 
 fn flood_survival() -> Survival {
     let group = |name: &str, keys| Group {
+        was_read: None,
         name: name.to_owned(),
         keys,
     };

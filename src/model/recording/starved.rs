@@ -213,18 +213,14 @@ impl Recording {
             .fold(0, u64::saturating_add)
     }
 
-    /// What a busy machine has to do with the `count` unanswered requests of these phases; none if it explains none of them.
+    /// What a busy machine has to do with the `count` unanswered requests of a phase; none if it explains none of them.
     pub fn excuse_for_unanswered(
         &self,
-        label: &str,
-        phases: &[String],
+        variant: &VariantRecord,
+        phase: &str,
         count: u64,
     ) -> Option<Excuse> {
-        let variant = self.variants.iter().find(|one| one.label == label)?;
-        let delays: Vec<_> = phases
-            .iter()
-            .flat_map(|name| self.delays(variant, name))
-            .collect();
+        let delays = self.delays(variant, phase);
         let explained = self.explained_unanswered(&delays);
         (explained > 0).then(|| Excuse {
             suffices: explained >= count,

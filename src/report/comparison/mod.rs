@@ -7,7 +7,6 @@
 mod change;
 mod metrics;
 pub(crate) mod sections;
-pub mod text;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +15,7 @@ use std::path::{Path, PathBuf};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub use change::{Change, Verdict};
+pub use change::Change;
 
 use super::ReportError;
 use super::plot_files::{self, Pngs};
@@ -33,7 +32,8 @@ use cachebench_verdicts::difference::{
     self, Omission,
     runs::{Measured, Metric, Side},
 };
-use cachebench_verdicts::gate::comparable::{Difference, differences, matching_variants};
+use cachebench_verdicts::gate::comparable::{Difference, matching_variants};
+use cachebench_verdicts::gate::settings::differences;
 use cachebench_verdicts::gate::side_by_side::merge;
 pub use verdict::repeated_line;
 
@@ -52,7 +52,7 @@ const INTERVAL_NOTE: &str = "The 95% confidence intervals cover the variation be
 const QUESTION_MARK_NOTE: &str = "A question mark marks a change that may be unreliable, because one of the runs has a warning about this metric, \
     or because it was measured only once and does not repeat exactly.";
 
-/// Explains the verdict [`Verdict::Unclear`].
+/// Explains the verdict "unclear".
 const UNCLEAR_NOTE: &str = "\"unclear\" means that chance, a busy machine or failed requests can explain the change. More repetitions leave \
     less room for chance.";
 
@@ -116,9 +116,6 @@ pub struct Row {
     pub doubts: Vec<Vec<usize>>,
     /// The verdict of each of `changes`, with its reason.
     differences: Vec<Option<difference::Difference>>,
-    /// For each of `changes`, whether it was measured only once and does not repeat exactly.
-    #[serde(skip)]
-    are_single: Vec<bool>,
     #[serde(skip)]
     topic: Topic,
     #[serde(skip)]
@@ -139,12 +136,11 @@ impl Row {
     #[must_use]
     pub fn is_doubtful(&self, other: usize) -> bool {
         let has = |index: usize| self.doubts.get(index).is_some_and(|one| !one.is_empty());
-        let is_single = other
-            .checked_sub(1)
-            .and_then(|index| self.are_single.get(index));
         has(0)
             || has(other)
-            || is_single == Some(&true) && self.change(other).is_some_and(Change::is_clear)
+            || self
+                .change(other)
+                .is_some_and(|change| change.is_single && change.is_clear())
     }
 
     /// Returns the change from the first recording to the recording `other`, if both have measured the metric.
@@ -154,7 +150,7 @@ impl Row {
 
     /// Why the metric was not compared with that of the recording `other`, if it was not.
     fn omission(&self, other: usize) -> Option<Omission> {
-        (*self.differences.get(other.checked_sub(1)?)?)?.omission()
+        self.change(other)?.decided.omission()
     }
 
     /// Whether the recording `index` has measured the metric.
@@ -325,15 +321,9 @@ fn row(
     let metric = Metric::of(first.run.first_plan(), selector);
     let compared = others.iter().zip(theirs).map(|(side, summary)| {
         let measured = Measured::of(metric, [first, (*side)?])?;
-        let difference = measured.compare(None).difference;
-        let change = Change::of([(*own)?, (*summary)?], difference);
-        Some((
-            change,
-            difference,
-            change.interval.is_none() && !measured.is_exact(),
-        ))
+        Some(Change::of([(*own)?, (*summary)?], &measured))
     });
-    let compared: Vec<_> = compared.collect();
+    let changes: Vec<_> = compared.collect();
     let definition = selector.definition();
     let warnings = |Side { run, variant }| {
         run.warnings_about(&variant.label, selector.phase(), definition.kind)
@@ -349,18 +339,11 @@ fn row(
         never: means()
             .map(|mean| mean.is_some_and(f64::is_infinite))
             .collect(),
-        changes: compared
+        differences: changes
             .iter()
-            .map(|one| one.map(|(change, ..)| change))
+            .map(|change| change.map(|change| change.decided))
             .collect(),
-        differences: compared
-            .iter()
-            .map(|one| one.map(|(_, difference, _)| difference))
-            .collect(),
-        are_single: compared
-            .iter()
-            .map(|one| one.is_some_and(|(.., is_single)| is_single))
-            .collect(),
+        changes,
         doubts: sides()
             .map(|side| side.map(warnings).unwrap_or_default())
             .collect(),
@@ -497,10 +480,14 @@ fn change_texts(row: &Row, other: usize) -> ChangeTexts {
         interval: interval.map_or(String::new(), |(low, high)| {
             format!("{} to {}", say(low), say(high))
         }),
-        verdict: if row.omission(other).is_some() {
-            "not compared".to_owned()
-        } else {
-            format!("{}{doubt}", change.verdict.name())
+        verdict: match change.decided {
+            difference::Difference::NotCompared(_) => "not compared".to_owned(),
+            difference::Difference::Same | difference::Difference::Within(_)
+                if !change.is_clear() =>
+            {
+                format!("no change{doubt}")
+            }
+            _ => format!("{}{doubt}", change.verdict),
         },
     }
 }
@@ -614,7 +601,11 @@ mod tests {
             (texts.change.as_str(), texts.verdict.as_str()),
             ("+50%", "better")
         );
-        let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
+        let plain = anstream::adapter::strip_str(&crate::document::terminal::render(
+            &figures.describe(&[], &[]),
+            80,
+        ))
+        .to_string();
         assert!(
             plain.contains("read: requests/s") && plain.contains("+50%"),
             "{plain}"
@@ -637,7 +628,7 @@ mod tests {
             .rows
             .iter()
             .find(|row| row.figure == "read: requests/s");
-        assert_eq!(row.unwrap().changes[0].unwrap().verdict, Verdict::Unclear);
+        assert_eq!(row.unwrap().changes[0].unwrap().verdict, "unclear");
     }
 
     /// A warning about the speed of one phase makes only the speed metrics of that phase doubtful.
@@ -662,7 +653,11 @@ mod tests {
         };
         assert_eq!(sure(&without), ["evicted keys", "read: requests/s"]);
         assert_eq!(sure(&with), ["evicted keys"]);
-        let plain = anstream::adapter::strip_str(&text::summary(&with, 80)).to_string();
+        let plain = anstream::adapter::strip_str(&crate::document::terminal::render(
+            &with.describe(&[], &[]),
+            80,
+        ))
+        .to_string();
         assert!(
             plain.contains("better ?") && plain.contains("warning: the client was busy"),
             "{plain}"

@@ -9,6 +9,7 @@ use crate::document::{
 };
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::FigureKind;
+use cachebench_verdicts::difference;
 use cachebench_verdicts::gate::comparable::Difference;
 
 /// Maximum number of rows for which the terminal shows all metrics. Of more rows, it shows only those with a significant change,
@@ -69,7 +70,9 @@ impl ComparisonFigures {
                 Tile {
                     name: format!("{}{place}", row.figure),
                     note: format!("A {}, {letter} {}", row.mean(0), row.mean(other)),
-                    is_bad: texts.verdict == "worse",
+                    is_bad: row
+                        .change(other)
+                        .is_some_and(|change| change.decided == difference::Difference::Worse),
                     value: texts.change,
                 }
             });

@@ -17,10 +17,8 @@ use cachebench_verdicts::difference::runs::{Measured, Metric, SPEED_DRIFT, Side}
 use cachebench_verdicts::difference::{self, Doubt, Margin, Omission};
 use cachebench_verdicts::findings::phases::measured;
 use cachebench_verdicts::findings::select;
-use cachebench_verdicts::gate::comparable::{
-    Aspect, Difference, differences, eviction_differences, matching_variants,
-};
-use cachebench_verdicts::gate::exact::nondeterminism_reason_of_pair;
+use cachebench_verdicts::gate::comparable::{Difference, matching_variants};
+use cachebench_verdicts::gate::exact::repeat_exactly;
 use cachebench_verdicts::gate::{figures, settings};
 
 const NOT_INTERLEAVED: &str =
@@ -50,15 +48,6 @@ impl Finding {
     }
 }
 
-/// The address of a target does not show that it leads to several nodes, whose memory is added up.
-fn topology(recording: &Recording) -> &'static str {
-    let has_nodes = recording.repetitions().any(|one| one.cluster.is_some());
-    match recording.first_plan().target.is_cluster() || has_nodes {
-        true => "cluster",
-        false => "no cluster",
-    }
-}
-
 /// Names what was different in the run with this `index`, with the values that are short enough for a sentence.
 fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<String> {
     const VALUE_MAX: usize = 40;
@@ -76,18 +65,10 @@ fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<S
             what.clone()
         }
     };
-    // Differences of the workload come from the gate, because it names the changed setting and not only its phase.
-    let (mut of_workload, mut others) = (
-        settings::of_recordings(first, other),
-        differences(first, other),
-    );
-    of_workload.retain(|one| one.aspect == Aspect::Workload);
-    others.retain(|one| one.aspect != Aspect::Workload);
-    let found = [eviction_differences(first, other), of_workload, others].concat();
-    let [before, after] = [first, other].map(topology);
-    let shape =
-        (before != after).then(|| format!("topology (A: {before}; {}: {after})", letter(index)));
-    let all: Vec<String> = shape.into_iter().chain(found.iter().map(told)).collect();
+    let all: Vec<String> = settings::differences(first, other)
+        .iter()
+        .map(told)
+        .collect();
     (!all.is_empty()).then(|| {
         format!(
             "Run {} differs in {}.",
@@ -368,7 +349,7 @@ fn sentence(name: &str, first: &str, found: &[Finding], most: usize) -> String {
 fn findings(first: &Recording, other: &Recording) -> Vec<Finding> {
     let pairs = matching_variants(first, other);
     let answers = answers(first);
-    let is_exact = nondeterminism_reason_of_pair(first, other).is_none();
+    let is_exact = repeat_exactly(first, other);
     let mut found = Vec::new();
     for subject in subjects(first, &answers, is_exact) {
         let metric = Metric::of(first.first_plan(), subject.selector);

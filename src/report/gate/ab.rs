@@ -1,13 +1,14 @@
 //! The checks and the section of an A/B test in the result of a gate.
 
-use super::ab_summary::worst;
+use super::ab_summary::{self, worst};
 use super::sections::{mark, with_checks};
-use super::{Explained, Kind, Passage, ab_tests};
+use super::{Check, Explained, Kind, Passage, ab_tests};
 use crate::document::{Block, Cell, Column, Section, TableOf, Text, Tone, detail, quoted, strong};
 use cachebench_model::stats::format;
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::AbResult;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
-use cachebench_verdicts::gate::ab::{AbMetric, CommandFinding, Finding, Judgement, Verdict};
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, CommandFinding, Finding, Judgement};
 use cachebench_verdicts::gate::checks::Timed;
 
 impl Explained {
@@ -24,9 +25,8 @@ impl Explained {
             };
             let mut table = metrics(judgement);
             if suite.tests.len() == 1 {
-                table = table.stays_on_screen(|finding| {
-                    Passage::of_ab_test(judgement.of(finding)).urgency()
-                });
+                table =
+                    table.stays_on_screen(|finding| Passage::of(judgement.of(finding)).urgency());
             }
             section = section
                 .with_all(ab_tests::table(suite))
@@ -43,21 +43,7 @@ impl Explained {
                 );
             }
         }
-        let in_tables: Vec<String> = suite
-            .timed()
-            .flat_map(|test| {
-                test.result
-                    .judgement
-                    .candidate
-                    .iter()
-                    .map(|finding| check_name(suite, test, finding.metric.title()))
-            })
-            .collect();
-        let others = self.of_kind(Kind::Comparison);
-        with_checks(
-            section,
-            others.filter(|check| !in_tables.contains(&check.name)),
-        )
+        with_checks(section, self.of_kind(Kind::Comparison))
     }
 }
 
@@ -71,7 +57,7 @@ fn metrics(judgement: &Judgement) -> TableOf<&Finding> {
     };
     TableOf::new(findings)
         .column("", |one| {
-            Cell::from(one.metric.title()).mark(Some(mark(Passage::of_ab_test(judgement.of(one)))))
+            Cell::from(one.metric.title()).mark(Some(mark(Passage::of(judgement.of(one)))))
         })
         .column_if(has_values, "baseline", |one| value(one, 0))
         .column_if(has_values, "candidate", |one| value(one, 1))
@@ -131,8 +117,12 @@ fn described(word: &str, finding: &Finding, doubt: Option<String>) -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
-/// Returns the name and the detail of a check of `test`.
-pub(super) fn check(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> (String, String) {
+pub(super) fn check(
+    suite: &AbSuite,
+    test: &TimedTest,
+    timed: Timed<'_>,
+    passage: Passage,
+) -> Check {
     let result = &test.result;
     let judgement = &result.judgement;
     let (title, detail) = match timed {
@@ -178,10 +168,16 @@ pub(super) fn check(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> (Str
         }
     };
     let name = check_name(suite, test, &title);
-    if name == title && suite.tests.len() > 1 {
-        (name, format!("{detail} (in {})", test.name))
+    let place = if name == title && suite.tests.len() > 1 {
+        format!(" (in {})", test.name)
     } else {
-        (name, detail)
+        String::new()
+    };
+    let check = Check::new(Kind::Comparison, name, passage, detail + &place);
+    Check {
+        is_in_table: matches!(timed, Timed::Metric(_)) && !result.samples.is_empty(),
+        reason: ab_summary::reason(suite, test, timed).unwrap_or_else(|| check.reason.clone()),
+        ..check
     }
 }
 
@@ -189,23 +185,20 @@ pub(super) fn check(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> (Str
 pub fn word(judgement: &Judgement, one: &Finding) -> &'static str {
     let mut ends = one.interval.into_iter().flatten().chain([one.change]);
     match judgement.of(one) {
-        Verdict::Worse => "worse",
-        Verdict::Same if ends.all(|end| end.abs() <= one.floor()) => "no change",
-        Verdict::Same => "not worse",
-        Verdict::Better => "better",
-        Verdict::CannotTell if judgement.not_judged().contains(&one.metric) => {
-            "not judged, busy machine"
-        }
-        Verdict::CannotTell if judgement.is_too_noisy_for(one.metric) => {
-            "inconclusive, noisy machine"
-        }
-        Verdict::CannotTell => "inconclusive",
+        Difference::Worse => "worse",
+        Difference::Same if ends.all(|end| end.abs() <= one.tolerance.relative) => "no change",
+        Difference::Same => "not worse",
+        Difference::Better => "better",
+        _ if judgement.not_judged.contains(&one.metric) => "not judged, busy machine",
+        _ if judgement.is_too_noisy_for(one.metric) => "inconclusive, noisy machine",
+        _ => "inconclusive",
     }
 }
 
 /// Why the verdict on a metric is inconclusive, if it is.
 fn doubt(judgement: &Judgement, one: &Finding) -> Option<String> {
-    let is_open = one.verdict == Verdict::CannotTell && !judgement.is_too_noisy_for(one.metric);
+    let is_open =
+        one.verdict == Difference::INCONCLUSIVE && !judgement.is_too_noisy_for(one.metric);
     is_open.then(|| match one.metric {
         AbMetric::Stall => {
             "the stalls are too few and too short to rule out the machine as their cause".to_owned()
@@ -225,7 +218,11 @@ pub(super) fn values(one: &Finding) -> Option<[String; 2]> {
 }
 
 pub(super) fn tolerance(one: &Finding) -> String {
-    one.tolerance.format(one.metric.definition().unit)
+    let amount = one
+        .tolerance
+        .absolute
+        .map_or(Amount::Relative(one.tolerance.relative), Amount::Absolute);
+    amount.format(one.metric.definition().unit)
 }
 
 /// Words the ends of a confidence interval.

@@ -4,8 +4,9 @@ use crate::document::as_code;
 use cachebench_model::stats::{Summary, format};
 use cachebench_support::lists::distinct;
 use cachebench_support::words::counted;
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
-use cachebench_verdicts::gate::ab::{Finding, Fitness, Judgement, PAIRS_A_LAUNCH, Verdict};
+use cachebench_verdicts::gate::ab::{Finding, Fitness, Judgement, PAIRS_A_LAUNCH};
 use cachebench_verdicts::gate::{AbResult, CacheFigures, Replayed};
 
 pub(super) fn notes(suite: &AbSuite) -> Vec<String> {
@@ -34,7 +35,7 @@ pub(super) fn notes(suite: &AbSuite) -> Vec<String> {
     let mut commands = suite
         .tests
         .iter()
-        .flat_map(|test| test.result.judgement.commands());
+        .flat_map(|test| &test.result.judgement.commands);
     if commands.any(|command| command.server_time.is_some()) {
         notes.push("In the row of a command, CPU is its time in the server's `INFO commandstats`, without the work for the network.".to_owned());
     }
@@ -179,8 +180,8 @@ fn fitness(judgement: &Judgement) -> Option<String> {
 /// What the user can do about an inconclusive test.
 fn advice(judgement: &Judgement) -> Option<String> {
     let is_open = |finding: &&Finding| {
-        judgement.of(finding) == Verdict::CannotTell
-            && !judgement.not_judged().contains(&finding.metric)
+        judgement.of(finding) == Difference::INCONCLUSIVE
+            && !judgement.not_judged.contains(&finding.metric)
     };
     let first = judgement
         .candidate

@@ -2,13 +2,14 @@
 
 use super::Passage;
 use super::ab::{command_title, tolerance, values};
-use super::first_line::{Change, Rank};
+use super::first_line::{Rank, Reason, heaviest};
 use crate::document::as_code;
 use crate::headline::capitalized;
 use cachebench_model::plan::Unit;
 use cachebench_model::stats::format;
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Verdict};
+use cachebench_verdicts::gate::ab::{AbMetric, Finding};
 use cachebench_verdicts::gate::checks::{Check, Subject, Timed, worse_commands};
 
 /// The first line names this many tests or metrics in one list.
@@ -19,7 +20,7 @@ const LISTED_MAX: usize = 5;
 struct Judged<'a> {
     test: &'a TimedTest,
     finding: &'a Finding,
-    verdict: Verdict,
+    verdict: Difference,
     is_excused: bool,
 }
 
@@ -30,7 +31,7 @@ fn all(suite: &AbSuite) -> impl Iterator<Item = Judged<'_>> {
             test,
             finding,
             verdict: judgement.of(finding),
-            is_excused: judgement.not_judged().contains(&finding.metric),
+            is_excused: judgement.not_judged.contains(&finding.metric),
         })
     })
 }
@@ -43,10 +44,14 @@ fn titles(is_wanted: impl Fn(AbMetric) -> bool) -> Vec<&'static str> {
 }
 
 /// What the first line says if this check of `test` decides the gate.
-pub(super) fn change(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> Option<Change> {
+pub(super) fn reason(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> Option<Reason> {
     let (title, finding, rank) = match timed {
-        Timed::Metric(finding) if test.result.judgement.of(finding) == Verdict::CannotTell => {
-            return Some(Change::open(undecided(suite).unwrap_or_default()));
+        Timed::Metric(finding) if test.result.judgement.of(finding) == Difference::INCONCLUSIVE => {
+            // A check that has found no change comes last.
+            return Some(Reason {
+                sentence: undecided(suite).unwrap_or_default(),
+                weight: (Rank::SideEffect, -1.0),
+            });
         }
         Timed::Metric(finding) => {
             let rank = match finding.metric {
@@ -71,7 +76,7 @@ pub(super) fn change(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> Opt
     } else {
         title
     };
-    Some(Change::of(
+    Some(Reason::of_change(
         &subject,
         finding.values?,
         values(finding)?,
@@ -79,17 +84,17 @@ pub(super) fn change(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> Opt
     ))
 }
 
-fn worse<'a>(suite: &'a AbSuite, test: &'a TimedTest) -> impl Iterator<Item = Change> {
+fn worse<'a>(suite: &'a AbSuite, test: &'a TimedTest) -> impl Iterator<Item = Reason> {
     let judgement = &test.result.judgement;
     let findings = judgement
         .candidate
         .iter()
-        .filter(|finding| judgement.of(finding) == Verdict::Worse);
+        .filter(|finding| judgement.of(finding) == Difference::Worse);
     let commands = worse_commands(test).map(|(command, finding)| Timed::Command(command, finding));
     findings
         .map(Timed::Metric)
         .chain(commands)
-        .filter_map(|timed| change(suite, test, timed))
+        .filter_map(|timed| reason(suite, test, timed))
 }
 
 /// If the user has given tolerances and the gate fails on others, says that these are defaults and how to set them. The sentence begins
@@ -154,13 +159,12 @@ pub(super) fn worst(suite: &AbSuite) -> Option<&TimedTest> {
     let weighed = suite
         .tests
         .iter()
-        .flat_map(|test| worse(suite, test).map(move |change| (change.weight, test)));
-    let worst = weighed.reduce(|worst, next| if next.0 > worst.0 { next } else { worst });
-    (worst.map(|(_, test)| test))
+        .flat_map(|test| worse(suite, test).map(move |reason| (test, reason.weight)));
+    heaviest(weighed)
         .or_else(|| {
             suite
                 .timed()
-                .find(|test| test.result.judgement.overall() == Verdict::CannotTell)
+                .find(|test| test.result.judgement.overall() == Difference::INCONCLUSIVE)
         })
         .or_else(|| suite.timed().next_back())
         .or(suite.primary())
@@ -176,7 +180,7 @@ fn place(tests: &[&str]) -> String {
 
 fn is_decided(suite: &AbSuite, metric: AbMetric) -> bool {
     let findings = || all(suite).filter(|judged| judged.finding.metric == metric);
-    findings().count() > 0 && findings().all(|judged| judged.verdict != Verdict::CannotTell)
+    findings().count() > 0 && findings().all(|judged| judged.verdict != Difference::INCONCLUSIVE)
 }
 
 /// Says that the metrics which are decided in all tests are not worse. The sentence has no period.
@@ -188,7 +192,7 @@ fn decided(suite: &AbSuite) -> Option<String> {
         [] => return None,
         [only] => format!("{} is not worse{place}", capitalized(only)),
         _ if titles.len() > LISTED_MAX
-            && all(suite).all(|judged| judged.verdict != Verdict::CannotTell) =>
+            && all(suite).all(|judged| judged.verdict != Difference::INCONCLUSIVE) =>
         {
             format!("None of {} metrics is worse{place}", titles.len())
         }
@@ -223,7 +227,7 @@ fn sensitivity(suite: &AbSuite) -> Option<String> {
 /// Says which metrics keep the gate from passing. The last sentence has no period.
 fn undecided(suite: &AbSuite) -> Option<String> {
     let open: Vec<Judged<'_>> = all(suite)
-        .filter(|judged| judged.verdict == Verdict::CannotTell && !judged.is_excused)
+        .filter(|judged| judged.verdict == Difference::INCONCLUSIVE && !judged.is_excused)
         .collect();
     let mut tests: Vec<&str> = open
         .iter()

@@ -4,14 +4,15 @@ use super::Passage;
 use super::sections::mark;
 use crate::document::{Cell, Column, RowStyle, TableOf, strong};
 use cachebench_model::stats::format;
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Verdict};
+use cachebench_verdicts::gate::ab::{AbMetric, Finding};
 
 pub(super) struct Row<'a> {
     name: &'a str,
     style: RowStyle,
-    findings: Vec<(&'a Finding, Verdict)>,
-    verdict: Verdict,
+    findings: Vec<(&'a Finding, Difference)>,
+    verdict: Difference,
 }
 
 fn rows(test: &TimedTest) -> impl Iterator<Item = Row<'_>> {
@@ -26,13 +27,13 @@ fn rows(test: &TimedTest) -> impl Iterator<Item = Row<'_>> {
             .collect(),
         verdict: judgement.overall(),
     };
-    let commands = judgement.commands().iter().map(|command| {
+    let commands = judgement.commands.iter().map(|command| {
         let has = |wanted| command.findings().any(|finding| finding.verdict == wanted);
         let verdicts = [
-            Verdict::Worse,
-            Verdict::CannotTell,
-            Verdict::Same,
-            Verdict::Better,
+            Difference::Worse,
+            Difference::INCONCLUSIVE,
+            Difference::Same,
+            Difference::Better,
         ];
         Row {
             name: &command.name,
@@ -44,7 +45,7 @@ fn rows(test: &TimedTest) -> impl Iterator<Item = Row<'_>> {
             verdict: verdicts
                 .into_iter()
                 .find(|verdict| has(*verdict))
-                .unwrap_or(Verdict::CannotTell),
+                .unwrap_or(Difference::INCONCLUSIVE),
         }
     });
     std::iter::once(whole).chain(commands)
@@ -66,7 +67,7 @@ impl Row<'_> {
             || Cell::or_missing(None),
             |(finding, verdict)| {
                 let change = format::change(finding.change);
-                if *verdict == Verdict::Worse {
+                if *verdict == Difference::Worse {
                     Cell::from(strong(&change))
                 } else {
                     Cell::from(change)
@@ -77,10 +78,10 @@ impl Row<'_> {
 
     fn word(&self) -> &'static str {
         match self.verdict {
-            Verdict::Worse => "worse",
-            Verdict::Same => "not worse",
-            Verdict::Better => "better",
-            Verdict::CannotTell => "inconclusive",
+            Difference::Worse => "worse",
+            Difference::Same => "not worse",
+            Difference::Better => "better",
+            _ => "inconclusive",
         }
     }
 }
@@ -111,9 +112,9 @@ pub(super) fn table(suite: &AbSuite) -> Option<TableOf<Row<'_>>> {
     }
     let table = table
         .column(Column::words("verdict"), |row| {
-            Cell::from(strong(row.word())).mark(Some(mark(Passage::of_ab_test(row.verdict))))
+            Cell::from(strong(row.word())).mark(Some(mark(Passage::of(row.verdict))))
         })
         .styles(|row| row.style)
-        .stays_on_screen(|row| Passage::of_ab_test(row.verdict).urgency());
+        .stays_on_screen(|row| Passage::of(row.verdict).urgency());
     Some(table)
 }

@@ -4,8 +4,6 @@ use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::baseline::{self, Row};
-use super::first_line::Change;
 use super::traces::ByPattern;
 use super::{Check, Passage, SCHEMA, SPEED_NOTE, ab_notes, ab_summary, checks};
 use super::{candidate, not_compared, whole_runs};
@@ -14,14 +12,15 @@ use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning;
+use cachebench_verdicts::difference::Difference;
+use cachebench_verdicts::gate::ab::AbMetric;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
-use cachebench_verdicts::gate::ab::{AbMetric, Verdict};
 use cachebench_verdicts::gate::behaviour::{self, Measured};
 use cachebench_verdicts::gate::checks::{Results, Subject};
-use cachebench_verdicts::gate::comparable::{Aspect, Difference};
+use cachebench_verdicts::gate::comparable::{self, Aspect};
 use cachebench_verdicts::gate::coverage::{self, NotCompared};
-use cachebench_verdicts::gate::exact::ExactGate;
-use cachebench_verdicts::gate::{AbResult, changes, exact, settings, warm_up};
+use cachebench_verdicts::gate::exact::{ExactGate, FigureGate};
+use cachebench_verdicts::gate::{AbResult, changes, settings, warm_up};
 use cachebench_verdicts::verdict::GateVerdict;
 
 /// What explains the [`Results`] of a gate.
@@ -55,9 +54,6 @@ pub struct Explained {
     pub checks: Vec<Check>,
     /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
     pub exact: Vec<ExactGate>,
-    /// The titles of these metrics, in the same order.
-    #[serde(skip)]
-    pub(super) exact_titles: Vec<String>,
     /// Notes and warnings about the result of the gate.
     pub notes: Vec<String>,
     /// The paths of the files that the gate has written.
@@ -66,7 +62,7 @@ pub struct Explained {
     #[serde(skip)]
     pub decided: GateVerdict,
     /// The settings in which the candidate (`other`) differs from the baseline (`first`); absent without a baseline.
-    pub(super) settings: Option<Vec<Difference>>,
+    pub(super) settings: Option<Vec<comparable::Difference>>,
     /// The commit and the branch of the candidate, and the behaviour of the cachebench that measured it.
     pub(super) candidate_provenance: Provenance,
     /// The same for a stored baseline.
@@ -94,10 +90,7 @@ pub struct Explained {
     #[serde(skip)]
     pub(super) has_evicted_others: bool,
     #[serde(skip)]
-    pub(super) rows: Vec<Row>,
-    /// The figures behind each check, in the order of the checks.
-    #[serde(skip)]
-    pub(super) changes: Vec<Option<Change>>,
+    pub(super) rows: Vec<FigureGate>,
     /// Says that a tolerance which the gate has failed on was a default.
     #[serde(skip)]
     pub(super) default_tolerances: Option<String>,
@@ -123,7 +116,6 @@ impl Explained {
             verdict: decided.passage,
             checks: Vec::new(),
             exact: Vec::new(),
-            exact_titles: Vec::new(),
             notes: Vec::new(),
             files: Vec::new(),
             decided,
@@ -140,7 +132,6 @@ impl Explained {
             traces: None,
             has_evicted_others: false,
             rows: Vec::new(),
-            changes: Vec::new(),
             default_tolerances: None,
             question: String::new(),
             warnings: Section::default(),
@@ -150,15 +141,13 @@ impl Explained {
 
     pub fn of(results: &Results<'_>, basis: &Basis<'_>) -> Self {
         let decided = results.checks();
-        let compared = exact::main_first(results.figures);
+        let mut compared: Vec<_> = results.figures.iter().collect();
+        compared.sort_by_key(|row| !row.figure.is_main());
         let mut gate = Self {
             candidate: candidate(results),
             baseline: super::baseline_of(results),
             exact: compared.iter().map(|row| row.gate.clone()).collect(),
-            exact_titles: compared
-                .iter()
-                .map(|row| row.figure.title.clone())
-                .collect(),
+            checks: checks::worded(&decided, results),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
             default_tolerances: ab_summary::default_tolerances(&decided),
@@ -170,12 +159,8 @@ impl Explained {
         gate.add_runs(results, basis);
         for check in &decided {
             if let Subject::Figure(figure) = check.subject {
-                gate.rows.push(Row::of(figure, results.baseline));
+                gate.rows.push(figure.clone());
             }
-        }
-        for worded in checks::worded(&decided, results) {
-            gate.checks.push(worded.check);
-            gate.changes.push(worded.change);
         }
         gate.notes = gate.notes_on_baseline();
         gate.notes
@@ -203,7 +188,11 @@ impl Explained {
         if let Some(run) = parts.recording {
             self.workload.clone_from(&run.first_plan().name);
             self.question.clone_from(&run.first_plan().question);
-            self.warnings = crate::warnings::of_gate(run);
+            self.warnings = crate::warnings::section(
+                run,
+                !run.first_plan().expects_speed(),
+                &Default::default(),
+            );
             self.told_warnings.splice(..0, run.told_warnings());
         }
         if let (Some(contest), Some([baseline, candidate])) = (parts.contest(), basis.plans) {
@@ -224,7 +213,10 @@ impl Explained {
         let is_changed = settings::are_changed(before, now);
         let gates = results.figures;
         let retraced = changes::phases_with_other_trace(before, now);
-        self.settings = Some(settings::of_recordings(before, now));
+        // The runners of a CI system differ from job to job, which matters only for speed.
+        let mut settings = settings::differences(before, now);
+        settings.retain(|difference| difference.aspect != Aspect::Machine);
+        self.settings = Some(settings);
         self.not_compared = coverage::not_compared(before, now, results.allowances, gates);
         self.other_trace = other_trace(now.first_plan(), &retraced);
         self.other_release = if basis.is_baseline_measured_again {
@@ -245,7 +237,6 @@ impl Explained {
         let mut notes: Vec<String> = self.configuration_note().into_iter().collect();
         notes.extend(self.other_release.clone());
         notes.extend(not_compared::notes(&self.not_compared));
-        notes.extend(baseline::note_on_chance(&self.rows));
         notes
     }
 
@@ -345,15 +336,14 @@ fn other_notes(parts: &Results<'_>, basis: &Basis<'_>) -> Vec<String> {
     let tests = parts.ab_test.into_iter().flat_map(|suite| &suite.tests);
     let mut findings = tests.flat_map(|test| &test.result.judgement.candidate);
     let has_stalls = findings
-        .any(|finding| finding.metric == AbMetric::Stall && finding.verdict == Verdict::Worse);
+        .any(|finding| finding.metric == AbMetric::Stall && finding.verdict == Difference::Worse);
     let timed = parts
         .recording
         .filter(|run| has_stalls || run.first_plan().expects_speed());
     notes.extend(timed.into_iter().flat_map(crate::stalls::notes));
     notes.extend_from_slice(&warnings);
     let of_baseline = parts
-        .baseline
-        .or(parts.both_runs().map(|[baseline, _]| baseline))
+        .baseline_run()
         .into_iter()
         .flat_map(|run| crate::warnings::for_gate(run, true));
     let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));

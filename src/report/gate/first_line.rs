@@ -1,6 +1,5 @@
 //! The first line of a verdict, which names the worst change.
 
-use super::{Check, Explained, Kind, Passage};
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_verdicts::gate::figures::counts_failures;
 
@@ -40,15 +39,20 @@ impl Rank {
     }
 }
 
-/// The two figures behind a check.
+/// What the first line says if a check decides the gate. Of several such checks, that with the largest weight is named.
 #[derive(Debug, Clone)]
-pub(super) struct Change {
-    sentence: String,
+pub(super) struct Reason {
+    pub(super) sentence: String,
     pub(super) weight: (Rank, f64),
 }
 
-impl Change {
-    pub(super) fn of(name: &str, values: [f64; 2], [before, now]: [String; 2], rank: Rank) -> Self {
+impl Reason {
+    pub(super) fn of_change(
+        name: &str,
+        values: [f64; 2],
+        [before, now]: [String; 2],
+        rank: Rank,
+    ) -> Self {
         let verb = if values[1] < values[0] {
             "fell"
         } else {
@@ -60,73 +64,21 @@ impl Change {
         }
     }
 
-    /// For a check that has found no change. It comes last.
-    pub(super) fn open(sentence: String) -> Self {
+    pub(super) fn of_failure(name: &str, observed: &str) -> Self {
         Self {
-            sentence,
-            weight: (Rank::SideEffect, -1.0),
+            sentence: format!("{name}: {}", observed.trim_end_matches('.')),
+            weight: (Rank::Failure, f64::INFINITY),
         }
-    }
-
-    pub(super) fn of_check(name: &str, detail: &str, sides: [f64; 2], rank: Rank) -> Self {
-        Self {
-            sentence: found(name, detail),
-            weight: (rank, apart(sides)),
-        }
-    }
-
-    /// Adds a `reservation` to the sentence.
-    pub(super) fn but(mut self, reservation: Option<&str>) -> Self {
-        self.sentence
-            .extend(reservation.map(|text| format!(", but {text}")));
-        self
     }
 }
 
 /// From 0 for equal values to 1, so that half is as far away as twice as much.
-fn apart([one, other]: [f64; 2]) -> f64 {
+pub(super) fn apart([one, other]: [f64; 2]) -> f64 {
     (one - other).abs() / one.abs().max(other.abs()).max(f64::MIN_POSITIVE)
 }
 
-/// The detail of a check without its advice.
-fn observed(detail: &str) -> &str {
-    let sentence = detail.split(". ").next().unwrap_or_default();
-    sentence
-        .split("; ")
-        .next()
-        .unwrap_or_default()
-        .trim_end_matches('.')
-}
-
-fn found(name: &str, detail: &str) -> String {
-    format!("{name}: {}", observed(detail))
-}
-
-/// Says why the gate did not pass. A check without a change counts failures or voids the run, which is worse than any change.
-pub(super) fn reason(gate: &Explained) -> Option<String> {
-    let checks = gate.checks.iter().enumerate();
-    let deciding =
-        checks.filter(|(_, one)| one.outcome == gate.verdict && one.outcome != Passage::Passed);
-    let weighed = deciding.map(
-        |(
-            index,
-            Check {
-                name, detail, kind, ..
-            },
-        )| match gate.changes.get(index) {
-            Some(Some(change)) => (change.weight, change.sentence.clone()),
-            // The checks of two traces are whole sentences, with the worst one first.
-            _ if gate.traces.is_some() => {
-                let sentence = if *kind == Kind::Objective {
-                    found(name, detail)
-                } else {
-                    observed(detail).to_owned()
-                };
-                ((Rank::Cause, 0.0), sentence)
-            }
-            _ => ((Rank::Failure, f64::INFINITY), found(name, detail)),
-        },
-    );
-    let (_, sentence) = weighed.reduce(|worst, one| if one.0 > worst.0 { one } else { worst })?;
-    Some(sentence + "." + gate.default_tolerances.as_deref().unwrap_or_default())
+/// Returns the first of the `items` with the largest weight.
+pub(super) fn heaviest<T>(items: impl Iterator<Item = (T, (Rank, f64))>) -> Option<T> {
+    let (item, _) = items.reduce(|worst, next| if next.1 > worst.1 { next } else { worst })?;
+    Some(item)
 }

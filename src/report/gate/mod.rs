@@ -1,4 +1,4 @@
-//! The result of a gate. `sections` describes it for the terminal ([`text`]), for a page, and for the job summary of a CI system
+//! The result of a gate. `sections` describes it for the terminal, for a page, and for the job summary of a CI system
 //! ([`markdown`]). [`junit`] formats it for a CI system's list of tests, and `--output-format json` prints it as JSON.
 
 pub mod ab;
@@ -8,7 +8,6 @@ mod ab_tests;
 mod baseline;
 mod checks;
 mod explained;
-mod failures;
 mod first_line;
 pub mod junit;
 pub mod many;
@@ -17,7 +16,6 @@ mod not_compared;
 pub(crate) mod sections;
 #[cfg(test)]
 mod tests;
-pub mod text;
 mod traces;
 mod whole_runs;
 
@@ -31,6 +29,7 @@ use super::plot_files::{self, Pngs};
 use cachebench_files::own_files::finish_report;
 use cachebench_model::recording::records::{Outcome, Server};
 use cachebench_plot as plot;
+use cachebench_support::words::counted;
 use cachebench_verdicts::gate::checks::Results;
 
 pub use cachebench_verdicts::verdict::Passage;
@@ -47,7 +46,7 @@ const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored 
  TARGET.";
 
 /// One check of a gate, such as an objective.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Check {
     /// The kind of check, such as an objective or a metric of the A/B test.
     pub kind: Kind,
@@ -57,6 +56,31 @@ pub struct Check {
     pub outcome: Passage,
     /// The values that this check has observed, in words.
     pub detail: String,
+    #[serde(skip)]
+    reason: first_line::Reason,
+    /// Whether a table shows this check, so that the list of checks leaves it out.
+    #[serde(skip)]
+    is_in_table: bool,
+}
+
+impl Check {
+    /// A check that compares no values counts failures or voids the run, which is worse than any change.
+    fn new(kind: Kind, name: String, outcome: Passage, detail: String) -> Self {
+        Self {
+            reason: first_line::Reason::of_failure(&name, &detail),
+            kind,
+            name,
+            outcome,
+            detail,
+            is_in_table: false,
+        }
+    }
+
+    /// Adds what the first line of the verdict leaves out.
+    fn advising(mut self, advice: &str) -> Self {
+        self.detail = format!("{}; {advice}", self.detail);
+        self
+    }
 }
 
 /// The kinds of checks that a gate can contain.
@@ -101,15 +125,15 @@ impl Explained {
             count(Passage::Failed),
             count(Passage::CannotTell),
         );
-        let checks = if all == 1 { "check" } else { "checks" };
+        let checks = counted(all as u64, "check");
         let found = match Passage::worst(self.checks.iter().map(|check| check.outcome)) {
             Passage::Passed if all == 0 => "Nothing was checked.".to_owned(),
             Passage::Passed if all == 1 => "The check passed.".to_owned(),
             Passage::Passed => format!("All {all} checks passed."),
-            Passage::Failed => format!("{failed} of {all} {checks} failed."),
+            Passage::Failed => format!("{failed} of {checks} failed."),
             Passage::CannotTell => {
                 format!(
-                    "{unknown} of {all} {checks} {} inconclusive; none failed.",
+                    "{unknown} of {checks} {} inconclusive; none failed.",
                     if unknown == 1 { "was" } else { "were" }
                 )
             }

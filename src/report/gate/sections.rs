@@ -6,7 +6,6 @@ use super::{Check, Explained, Kind, Passage, ab_summary, first_line, not_compare
 use crate::document::{
     self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
-use crate::headline::EVICTED_OTHERS;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Outcome;
 use cachebench_plot::Svg;
@@ -14,12 +13,25 @@ use cachebench_verdicts::gate::comparable::{Aspect, Difference};
 
 /// Maximum number of passed checks of one kind that are listed. More are folded on pages, and only counted in the terminal.
 pub(super) const PASSED_SHOWN: usize = 12;
+const EVICTED_OTHERS: &str = "The server evicted keys during the run, and other applications' keys may be among them; see below.";
 /// The characters that three columns of settings have in a terminal of the usual width.
 const SETTINGS_WIDTH: usize = 72;
 
 impl Explained {
     pub(super) fn first_line(&self) -> Option<String> {
-        let reason = first_line::reason(self);
+        let deciding = self
+            .checks
+            .iter()
+            .filter(|check| check.outcome == self.verdict && check.outcome != Passage::Passed);
+        let worst = first_line::heaviest(
+            deciding.map(|check| (&check.reason.sentence, check.reason.weight)),
+        );
+        let reason = worst.map(|sentence| {
+            format!(
+                "{sentence}.{}",
+                self.default_tolerances.as_deref().unwrap_or_default()
+            )
+        });
         let Some(suite) = self
             .suite
             .as_ref()
@@ -44,10 +56,7 @@ impl Explained {
                     .chain(&self.other_trace)
                     .map(|text| document::prose(text)),
             ),
-            match self.rows.as_slice() {
-                [] => checks(Kind::Exact),
-                rows => with_table(Section::headed(Kind::Exact.name()), rows),
-            },
+            with_table(checks(Kind::Exact), &self.rows),
             not_compared::section(&self.not_compared),
             checks(Kind::Objective),
             match self.suite.as_ref() {
@@ -183,11 +192,13 @@ pub(super) fn with_checks<'a>(
     section: Section,
     checks: impl Iterator<Item = &'a Check>,
 ) -> Section {
-    let checks = checks.map(|check| document::Check {
-        mark: mark(check.outcome),
-        name: Text::from(&check.name),
-        observed: Some(check.detail.clone()),
-    });
+    let checks = checks
+        .filter(|check| !check.is_in_table)
+        .map(|check| document::Check {
+            mark: mark(check.outcome),
+            name: Text::from(&check.name),
+            observed: Some(check.detail.clone()),
+        });
     let (passed, others): (Vec<_>, Vec<_>) = checks.partition(|one| one.mark == Mark::Passed);
     if passed.len() <= PASSED_SHOWN {
         return section.with(Block::Checks([others, passed].concat()));

@@ -1,9 +1,11 @@
 //! Tests the result of gates in every output format, with recordings and pairs that are made up.
 
-use super::{Basis, Explained, Kind, Passage, junit, markdown, text};
+use super::{Basis, Explained, Kind, Passage, junit, markdown};
+use crate::document::terminal;
 use cachebench_model::recording::fixture::{hostile, lru_flood, zipf_read};
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules, Samples, judge, suite::AbSuite};
+use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, Rules, Samples, judge};
 use cachebench_verdicts::gate::ab::{Figures, Judgement, Sample};
 use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::{AbResult, exact};
@@ -13,7 +15,17 @@ fn decide(pairs: &[Samples]) -> Judgement {
 }
 
 fn suite(contest: &AbResult) -> AbSuite {
-    AbSuite::of(contest.clone())
+    let test = TimedTest {
+        name: contest.phase.clone(),
+        result: contest.clone(),
+        wrong_nils: None,
+        has_fewer_clients: false,
+        notes: Vec::new(),
+    };
+    AbSuite {
+        tests: vec![test],
+        untimed: Vec::new(),
+    }
 }
 
 fn gate(results: &Results<'_>) -> Explained {
@@ -86,7 +98,7 @@ fn the_page_lists_failed_checks_and_plots_the_pairs() {
     let page = std::fs::read_to_string(folder.path().join("gate.html")).unwrap();
     for words in [
         "</span>Failed</h1>",
-        "6 of 49 checks failed.",
+        "6 of 44 checks failed.",
         "evicted keys",
         "<b>worse</b>",
         "Change from baseline to candidate",
@@ -107,11 +119,12 @@ fn the_page_lists_failed_checks_and_plots_the_pairs() {
 fn every_format_lists_failed_checks() {
     let figures = whole_gate(1.2);
     assert_eq!(figures.verdict, Passage::Failed);
-    assert_eq!(figures.sentence(), "6 of 49 checks failed.");
-    let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
+    assert_eq!(figures.sentence(), "6 of 44 checks failed.");
+    let plain =
+        anstream::adapter::strip_str(&terminal::render(&figures.describe(None), 80)).to_string();
     for line in [
         "FAILED noeviction: flood.errors == 0: 3,997, but must be == 0.",
-        "6 of 49 checks failed.",
+        "6 of 44 checks failed.",
         "evicted keys 3,960 4,260 +300 (+7.6%) ✗ worse",
         "✓ 35 more metrics are the same as in the baseline",
         "throughput 100k/s 83.4k/s −16.6% −17.3% to −16% 3% worse",
@@ -154,12 +167,12 @@ fn every_format_names_the_errors_of_an_ab_test() {
     });
     let page = crate::document::html::render(&figures.describe(None));
     for shown in [
-        text::summary(&figures, 200),
+        terminal::render(&figures.describe(None), 200),
         markdown::summary(&figures),
         page,
     ] {
         assert!(
-            shown.contains("1,500,000 of 3,000,000 requests got an error reply"),
+            shown.contains("1,500,000 requests got an error reply"),
             "{shown}"
         );
     }
@@ -178,7 +191,8 @@ fn inconclusive_checks_fail_only_with_strict() {
             .contains("<failure")
     };
     assert_eq!((failures(false), failures(true)), (false, true));
-    let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
+    let plain =
+        anstream::adapter::strip_str(&terminal::render(&figures.describe(None), 80)).to_string();
     assert!(
         in_one_line(&plain).contains("only a regression of"),
         "{plain}"
@@ -289,7 +303,7 @@ fn names_are_escaped_in_every_format() {
     });
     assert!(!markdown::summary(&figures).contains("<script"));
     assert!(!junit::report(&figures, true).unwrap().contains("<script"));
-    assert!(!text::summary(&figures, 80).contains("\n]]>"));
+    assert!(!terminal::render(&figures.describe(None), 80).contains("\n]]>"));
 }
 
 /// The JSON output must be valid under the schema that `cachebench schema` prints.
@@ -340,7 +354,7 @@ fn a_gate_that_fails_on_a_default_beside_a_given_tolerance_says_how_to_set_it() 
         result.rules.tolerances.extend(given);
         result.judgement = judge(&result.samples, &result.rules);
         let results = Results {
-            ab_test: Some(&AbSuite::of(result)),
+            ab_test: Some(&suite(&result)),
             ..Results::default()
         };
         let figures = Explained::of(&results, &Basis::default());

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::first_line::Rank;
 use super::sections::{mark, with_checks};
 use super::{Check, Explained, Kind, Passage};
 use crate::document::{
@@ -148,12 +149,14 @@ fn checks(comparison: &Comparison<'_>) -> Vec<Check> {
 
 fn of_objective(objective: &Objective, trace: &Usage) -> Check {
     let (is_met, detail) = objective.check(trace);
-    Check {
-        kind: Kind::Objective,
-        name: objective.text.clone(),
-        outcome: Passage::passed_if(is_met),
+    let mut check = Check::new(
+        Kind::Objective,
+        objective.text.clone(),
+        Passage::passed_if(is_met),
         detail,
-    }
+    );
+    check.reason.weight = (Rank::Symptom, 0.0);
+    check
 }
 
 fn trace(usage: &Usage) -> String {
@@ -173,12 +176,15 @@ fn observed(finding: &Finding) -> Option<String> {
 
 fn check(finding: &Finding) -> Check {
     let observed = observed(finding).map_or(String::new(), |text| format!(" ({text})"));
-    Check {
-        kind: Kind::Exact,
-        name: name(finding),
-        outcome: finding.passage(),
-        detail: format!("{}{observed}", finding.sentence),
-    }
+    let mut check = Check::new(
+        Kind::Exact,
+        name(finding),
+        finding.passage(),
+        format!("{}{observed}", finding.sentence),
+    );
+    // A finding is a whole sentence, and the worst one comes first.
+    check.reason.sentence.clone_from(&check.detail);
+    check
 }
 
 fn passed(pair: &Pair<'_>) -> Check {
@@ -192,12 +198,7 @@ fn passed(pair: &Pair<'_>) -> Check {
         _ if pair.is_renamed() => format!("not worse than `{}` in the baseline", pair.before.name),
         _ => "not worse than in the baseline".to_owned(),
     };
-    Check {
-        kind: Kind::Exact,
-        name: pair.name().to_owned(),
-        outcome: Passage::Passed,
-        detail,
-    }
+    Check::new(Kind::Exact, pair.name().to_owned(), Passage::Passed, detail)
 }
 
 fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {

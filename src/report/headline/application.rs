@@ -1,160 +1,156 @@
 //! Words whether an application held its objective. The table has what that cost its database.
 
-use super::draft::Draft;
 use super::model::Series;
 use super::ranking::listing;
+use super::risk;
 use super::run::{Entry, Run, Variant};
 use super::subject::Subject;
-use super::words::{count, counted, list, quoted};
+use super::words::{list, quoted};
 use crate::application::ApplicationFigures;
-use cachebench_model::plan::Plan;
-use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Plan, Unit};
 use cachebench_model::stats::format;
-use cachebench_verdicts::findings::outage::has_happened;
 use cachebench_verdicts::findings::topic::{P99, Topic};
 use cachebench_verdicts::findings::{Conclusion, Finding};
 
-fn figures<'a>(variant: Variant<'a>, phase: &str) -> Option<&'a ApplicationFigures> {
-    variant.phase(phase)?.application.as_ref()
-}
-
-pub(super) fn best(run: &Run<'_>, variant: usize) -> Option<String> {
-    Some(format!(
-        "Of the variants that were fast enough, {} did best: no other had clearly fewer database queries, fewer stale pages or less memory.",
-        run.variant(variant)?.label
-    ))
+/// The figures of the phase that the answer is about.
+fn figures(run: &Run<'_>, variant: Variant<'_>) -> Option<ApplicationFigures> {
+    ApplicationFigures::of(
+        run.recording,
+        &run.asked_phases().first()?.name,
+        variant.record,
+    )
 }
 
 /// The `groups` are the variants that have met the objective, have missed it, and have missed it on a busy machine.
 pub(super) fn tell_objective(
     run: &Run<'_>,
     p95: &Subject<'_>,
-    groups: [&[usize]; 3],
-    draft: &mut Draft,
-) -> Option<()> {
-    let phase = p95.phase?;
-    let all = run.each_variant(|variant| Some(figures(variant, phase)?.response_p95_s));
-    let response = |variant: Variant<'_>| {
-        figures(variant, phase)
-            .map(ApplicationFigures::response)
-            .unwrap_or_default()
-    };
-    let first = figures(all.first()?.variant, phase)?;
-    let (objective, place) = (first.objective_text(), &p95.place);
-    draft.cite_as(p95.series(), &all, |entry| response(entry.variant));
-    let p99 = Subject::of_phase(run.plan, phase, P99);
-    let sentence = if run.is_compared {
-        draft.add_extra(run, &p99);
-        let [met, missed, inconclusive] = groups;
-        // The table has the times, and only those that miss the objective need to stand out.
-        let name = |index: &usize| match run.variant(*index)? {
-            variant if met.contains(index) => Some(variant.label.to_owned()),
-            variant => Some(format!("{} ({})", variant.label, response(variant))),
-        };
-        let verdicts = [
-            (missed, "missed"),
-            (met, "met"),
-            (inconclusive, "inconclusive"),
-        ];
-        let told = verdicts
-            .into_iter()
-            .filter(|(group, _)| !group.is_empty())
-            .map(|(group, verdict)| {
-                let names: Vec<_> = group.iter().filter_map(name).collect();
-                format!("was {verdict} with {}", list(&names))
-            });
-        let told: Vec<_> = told.collect();
-        format!("The {objective} for p95{place} {}.", told.join("; it "))
-    } else if first.has_failed() {
-        format!(
+    [met, missed, inconclusive]: [&[usize]; 3],
+    best: Option<usize>,
+) -> Option<String> {
+    let first = run
+        .variants
+        .iter()
+        .find_map(|variant| figures(run, *variant))?;
+    let objective = first.objective_text();
+    let place = &p95.place;
+    if first.has_failed() && !run.is_compared {
+        return Some(format!(
             "Of the requests{place}, {}, so p95 is not within the {objective}.",
             first.response()
-        )
-    } else {
-        let side = if groups[0].is_empty() {
-            "above"
-        } else {
-            "within"
-        };
-        let tail = draft.cite(run, &p99).pop();
-        let tail = tail.map_or(String::new(), |p99| {
-            format!("; p99 was {}", format::seconds(p99.value))
+        ));
+    } else if !run.is_compared {
+        let side = if met.is_empty() { "above" } else { "within" };
+        let p99 = run.variants[0].value(Subject::of_phase(run.plan, p95.phase?, P99).selector);
+        let tail = p99.map_or(String::new(), |p99| {
+            format!("; p99 was {}", format::seconds(p99))
         });
-        let p95 = first.response();
-        format!("p95{place} was {p95}, {side} the {objective}{tail}.")
-    };
-    // A percentile of the whole phase says less than the time for which an event has slowed the application down.
-    let mut conclusions = run.findings.iter().map(|finding| &finding.conclusion);
-    if !run.is_compared || conclusions.all(|one| *one != Conclusion::Slowdown) {
-        draft.say(sentence);
+        return Some(format!(
+            "p95{place} was {}, {side} the {objective}{tail}.",
+            first.response()
+        ));
     }
-    cite_costs(run, phase, draft);
-    Some(())
+    // The table has the times, and only those that miss the objective need to stand out.
+    let name = |index: &usize| match run.variant(*index)? {
+        variant if met.contains(index) => Some(variant.label.to_owned()),
+        variant => Some(format!(
+            "{} ({})",
+            variant.label,
+            figures(run, variant)?.response()
+        )),
+    };
+    let mut verdicts = Vec::new();
+    for (group, verdict) in [
+        (missed, "missed"),
+        (met, "met"),
+        (inconclusive, "inconclusive"),
+    ] {
+        let names: Vec<_> = group.iter().filter_map(name).collect();
+        verdicts
+            .extend((!names.is_empty()).then(|| format!("was {verdict} with {}", list(&names))));
+    }
+    let best = best.and_then(|best| run.variant(best)).map(|best| {
+        format!("Of the variants that were fast enough, {} did best: no other had clearly fewer database queries, fewer stale pages or less memory.", best.label)
+    });
+    // A percentile of the whole phase says less than the time for which an event has slowed the application down.
+    let has_slowdown = run
+        .findings
+        .iter()
+        .any(|finding| finding.conclusion == Conclusion::Slowdown);
+    let verdict = (!has_slowdown)
+        .then(|| format!("The {objective} for p95{place} {}.", verdicts.join("; it ")));
+    best.into_iter()
+        .chain(verdict)
+        .reduce(|first, next| first + " " + &next)
 }
 
-/// Whether the sentence about the objective has all failed requests, because they are those that the application left unanswered.
-pub(super) fn has_told_failures(run: &Run<'_>) -> bool {
-    let objective = run
-        .deciding()
-        .filter(|finding| matches!(finding.conclusion, Conclusion::Objective { .. }));
-    let phase = objective.and_then(|finding| run.subject_of(finding)?.phase);
-    let failed = run.affected(|variant| variant.total(PhaseMeasure::Errors));
-    failed.iter().all(|Entry { variant, value }| {
-        *value == variant.total(PhaseMeasure::Unanswered)
-            && phase
-                .and_then(|phase| figures(*variant, phase))
-                .is_some_and(ApplicationFigures::has_failed)
-    })
-}
-
-fn cite_costs(run: &Run<'_>, phase: &str, draft: &mut Draft) {
-    let queries = run.each_variant(|variant| Some(figures(variant, phase)?.queries_per_s?.mean));
-    draft.cite_as(
-        Series::of_phase(run, "database queries", phase),
-        &queries,
-        |entry| Unit::Rate.format(entry.value),
-    );
+/// The response times, and what they cost.
+pub(super) fn series(run: &Run<'_>, p95: &Subject<'_>) -> Vec<Series> {
+    let phase = p95.phase.unwrap_or_default();
+    let responses = run
+        .variants
+        .iter()
+        .filter_map(|variant| Some((variant.index, figures(run, *variant)?.response())));
+    let queries = run.each_variant(|variant| Some(figures(run, variant)?.queries_per_s?.mean));
     let single_flight = |plan: &Plan| Some(plan.application.as_ref()?.single_flight);
-    let mut plans = run.experiment.plans();
-    let measure = if plans.any(|plan| single_flight(plan) != single_flight(run.plan)) {
+    let varies_single_flight = run
+        .experiment
+        .plans()
+        .any(|plan| single_flight(plan) != single_flight(run.plan));
+    let cost = if varies_single_flight {
         PhaseMeasure::DuplicateQueries
     } else {
         PhaseMeasure::CacheMemory
     };
-    draft.cite(run, &Subject::of_phase(run.plan, phase, measure));
+    vec![
+        Series {
+            values: responses.collect(),
+            ..p95.head()
+        },
+        Series {
+            is_extra: run.is_compared,
+            ..run.series(&Subject::of_phase(run.plan, phase, P99))
+        },
+        Series::of_phase(run, "database queries", phase)
+            .with(&queries, |rate| Unit::Rate.format(rate)),
+        run.series(&Subject::of_phase(run.plan, phase, cost)),
+        risk::of_fault(run, "stale pages", &stale_shares(run), format::percent),
+    ]
 }
 
-/// After an event, the errors of the cache are expected.
-pub(super) fn warn_of_cache_errors(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
-    let failed = run.affected(|variant| variant.total(PhaseMeasure::CacheErrors));
-    let most = failed.first().filter(|_| !has_happened(run.recording))?;
-    draft.cite_fault(run, "cache errors", &failed, count);
-    draft.warn(format!(
-        "The cache refused or did not answer {}{}.",
-        counted(most.value, "command"),
-        run.with_worst(&failed)
-    ));
-    Some(())
+/// Whether the sentence about the objective has all failed requests, because they are those that the application left unanswered.
+pub(super) fn has_told_failures(run: &Run<'_>) -> bool {
+    let is_told = |variant: &Variant<'_>| {
+        let failed = variant.total(PhaseMeasure::Errors);
+        failed == 0.0
+            || failed == variant.total(PhaseMeasure::Unanswered)
+                && figures(run, *variant).is_some_and(|figures| figures.has_failed())
+    };
+    run.deciding()
+        .is_some_and(|finding| matches!(finding.conclusion, Conclusion::Objective { .. }))
+        && run.variants.iter().all(is_told)
 }
 
-pub(super) fn warn_of_stale_pages(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
-    let phase = run.subject_of(run.deciding()?)?.phase?;
-    let share = |variant| Some(figures(variant, phase)?.stale_share?.mean);
-    let stale = run.affected(|variant| share(variant).unwrap_or(0.0));
-    let most = stale.first()?;
-    if run.is_about(Topic::Application) {
-        draft.cite_fault(run, "stale pages", &stale, format::percent);
-        draft.warn(format!(
-            "{} of the page views were stale{}.",
-            format::percent(most.value),
-            run.with_worst(&stale)
-        ));
-    }
-    Some(())
+fn stale_shares<'a>(run: &Run<'a>) -> Vec<Entry<'a>> {
+    run.affected(|variant| {
+        figures(run, variant)
+            .and_then(|figures| figures.stale_share)
+            .map_or(0.0, |share| share.mean)
+    })
 }
 
-pub(super) fn tell_slowdown(run: &Run<'_>, finding: &Finding, draft: &mut Draft) -> Option<()> {
+pub(super) fn stale_pages(run: &Run<'_>) -> Option<String> {
+    let stale = stale_shares(run);
+    let most = stale.first().filter(|_| run.is_about(Topic::Application))?;
+    Some(format!(
+        "{} of the page views were stale{}",
+        format::percent(most.value),
+        run.with_worst(&stale)
+    ))
+}
+
+pub(super) fn tell_slowdown(run: &Run<'_>, finding: &Finding) -> Option<String> {
     let phase = finding.about?.phase()?;
     let events = run.plan.application.as_ref()?.events.iter();
     let first = events
@@ -163,25 +159,18 @@ pub(super) fn tell_slowdown(run: &Run<'_>, finding: &Finding, draft: &mut Draft)
     let what = quoted(&first.action.to_string());
     let mut entries = run.entries(&finding.values);
     entries.reverse();
-    let objective =
-        figures(entries.first()?.variant, &run.plan.phases[phase].name)?.objective_text();
-    draft.cite_derived("slow for", &entries, format::seconds);
-    draft.say(
-        match entries.split_at(entries.partition_point(|entry| entry.value > 0.0)) {
-            ([], fine) => format!(
-                "After {what}, no request failed, and the p99 stayed within the {objective}{}.",
-                run.with_all(fine)
-            ),
-            (slow, fine) => format!(
-                "After {what}, requests failed or the p99 was above the {objective} for {}{}.",
-                listing(run, slow, format::seconds),
-                if fine.is_empty() {
-                    String::new()
-                } else {
-                    format!("; this never happened{}", run.with_all(fine))
-                }
-            ),
-        },
+    let objective = figures(run, entries.first()?.variant)?.objective_text();
+    let (slow, fine) = entries.split_at(entries.partition_point(|entry| entry.value > 0.0));
+    let slowed = format!(
+        "After {what}, requests failed or the p99 was above the {objective} for {}",
+        listing(run, slow, format::seconds)
     );
-    Some(())
+    Some(match (slow, fine) {
+        ([], _) => format!(
+            "After {what}, no request failed, and the p99 stayed within the {objective}{}.",
+            run.with_all(fine)
+        ),
+        (_, []) => slowed + ".",
+        _ => format!("{slowed}; this never happened{}.", run.with_all(fine)),
+    })
 }

@@ -1,12 +1,11 @@
 //! How the requests spread over the nodes of a cluster.
 
-use super::draft::Draft;
 use super::model::Series;
 use super::run::{Entry, Run};
 use super::subject::Subject;
 use super::words::join;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
-use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Recording, requests_of_serving_nodes};
 use cachebench_model::stats::format;
 use cachebench_verdicts::findings::phases;
@@ -15,84 +14,89 @@ use cachebench_verdicts::findings::topic::Topic;
 /// A node with this multiple of an even share is worth a sentence in an answer about something else.
 const UNEVEN: f64 = 1.25;
 
-pub(super) fn add_details(run: &Run<'_>, draft: &mut Draft) {
-    let shares = phases::metrics(run.recording, PhaseMeasure::BusiestNodeShare);
-    let Some(phase) = shares.last().and_then(|share| share.phase()) else {
-        return;
-    };
+/// The shares of the busiest node that the answer mentions, each with what it should be compared with.
+pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
     let is_deciding = matches!(
-        draft.deciding_metric(),
+        run.deciding_metric(),
         Some(AnyMetric::Phase(_, _, PhaseMeasure::BusiestNodeShare))
     );
-    if run.is_compared {
-        // The nodes share the cores of one machine, so their throughput says little. CPU time hardly depends on that.
-        if run.is_about(Topic::Balance) && !has_other_masters(run) {
-            draft.cite(
-                run,
-                &Subject::of_phase(run.plan, phase, PhaseMeasure::BusiestNodeRate),
+    let mut all = Vec::new();
+    for share in phases::metrics(run.recording, PhaseMeasure::BusiestNodeShare) {
+        let subject = Subject::new(run.plan, share);
+        let phase = share.phase().unwrap_or_default();
+        if let Some(factors) = factors(run, share) {
+            all.push(run.series(&subject));
+            all.push(
+                Series::of_phase(run, "possible growth", phase)
+                    .with(&factors, |factor| format!("{factor:.1}x")),
             );
+        } else if run.is_compared && run.is_about(Topic::Balance) {
+            // The nodes share the cores of one machine, so their throughput says little. CPU time hardly depends on that.
+            all.push(run.series(&Subject::of_phase(
+                run.plan,
+                phase,
+                PhaseMeasure::BusiestNodeRate,
+            )));
+        } else if is_deciding && !run.is_compared {
+            let even = run.each_variant(|variant| {
+                variant
+                    .value(share)
+                    .and(Some(1.0 / nodes(run.recording, phase)? as f64))
+            });
+            all.push(Series::of_phase(run, "even share", phase).with(&even, format::percent));
         }
-    } else if is_deciding {
-        for phase in draft.headline.phases.clone() {
-            let even = run.each_variant(|_| Some(1.0 / nodes(run.recording, &phase)? as f64));
-            draft.cite_as(
-                Series::of_phase(run, "even share", &phase),
-                &even,
-                |entry| format::percent(entry.value),
-            );
-        }
-    } else if (run.is_about(Topic::HitRatio) || run.is_about(Topic::Speed))
-        && let Some(sentence) = imbalance(run.recording)
-    {
-        for share in shares {
-            draft.cite(run, &Subject::new(run.plan, share));
-        }
-        draft.add(sentence);
     }
+    all
+}
+
+pub(super) fn tell_beside(run: &Run<'_>) -> Option<String> {
+    imbalance(run.recording).filter(|_| run.is_about(Topic::HitRatio) || run.is_about(Topic::Speed))
 }
 
 fn masters(run: &Run<'_>, variant: usize) -> Option<u32> {
     Some(run.experiment.plan(variant).target.cluster_size()?.0)
 }
 
-/// Whether each variant has another number of masters.
-fn has_other_masters(run: &Run<'_>) -> bool {
-    let counts: std::collections::BTreeSet<_> = run
-        .variants
-        .iter()
-        .filter_map(|variant| masters(run, variant.index))
-        .collect();
-    counts.len() == run.variants.len()
-}
-
-/// Says by how much more masters can raise the throughput, if each variant has another number of them.
-pub(super) fn growth(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
-    if !run.is_about(Topic::Balance) || !has_other_masters(run) {
+/// If each variant has another number of masters, returns how many times the throughput of the fewest it can have, by that number.
+fn factors<'a>(run: &Run<'a>, share: Selector<'_>) -> Option<Vec<Entry<'a>>> {
+    let mut entries = run.each_variant(|variant| variant.value(share));
+    entries.sort_by_key(|entry| masters(run, entry.variant.index));
+    entries.dedup_by_key(|entry| masters(run, entry.variant.index));
+    if !run.is_compared || !run.is_about(Topic::Balance) || entries.len() < run.variants.len() {
         return None;
     }
-    let (mut factors, mut ends) = (Vec::new(), None);
+    let of_fewest = entries.first()?.value;
+    Some(
+        entries
+            .into_iter()
+            .map(|entry| Entry {
+                value: of_fewest / entry.value,
+                ..entry
+            })
+            .collect(),
+    )
+}
+
+/// Says by how much more masters can raise the throughput.
+pub(super) fn growth(run: &Run<'_>) -> Option<String> {
+    let mut told = Vec::new();
+    let mut ends = [None; 2];
     for share in phases::metrics(run.recording, PhaseMeasure::BusiestNodeShare) {
-        let subject = Subject::new(run.plan, share);
-        let mut entries = draft.cite(run, &subject);
-        entries.sort_by_key(|entry| masters(run, entry.variant.index));
-        let [fewest, .., most] = entries[..] else {
+        let [fewest, .., most] = factors(run, share)?[..] else {
             return None;
         };
-        let factor = |entry: &Entry<'_>| format!("{:.1}x", fewest.value / entry.value);
-        draft.cite_as(
-            Series::of_phase(run, "possible growth", share.phase()?),
-            &entries,
-            factor,
-        );
-        factors.push(factor(&most) + &subject.place);
-        ends = Some([fewest, most].map(|entry| masters(run, entry.variant.index)));
+        told.push(format!(
+            "{:.1}x{}",
+            most.value,
+            Subject::new(run.plan, share).place
+        ));
+        ends = [fewest, most].map(|entry| masters(run, entry.variant.index));
     }
-    let [fewest, most] = ends?;
     Some(format!(
         "From {} to {} masters, throughput can grow at most {}, if each node has its own core. The limit is the share of the requests that goes to the busiest node.",
-        fewest?,
-        most?,
-        join(&factors)
+        ends[0]?,
+        ends[1]?,
+        join(&told)
     ))
 }
 
@@ -104,8 +108,10 @@ fn nodes(recording: &Recording, phase: &str) -> Option<usize> {
         .repetitions
         .iter()
         .filter_map(|repetition| {
-            let mut records = Scope::phase(phase).phases(std::slice::from_ref(repetition));
-            let record = records.find(|record| record.cluster.is_some())?;
+            let record = repetition
+                .phases
+                .iter()
+                .find(|record| record.name == phase && record.cluster.is_some())?;
             Some(requests_of_serving_nodes(record, repetition.cluster.as_ref()).len())
         });
     // An event can remove a master.

@@ -1,6 +1,5 @@
 //! How long idle keys stay, why keys are gone, and whether more memory or a longer TTL can prevent misses.
 
-use super::draft::Draft;
 use super::ranking;
 use super::run::{Run, Variant};
 use super::subject::Subject;
@@ -14,10 +13,10 @@ use cachebench_verdicts::findings::topic::Topic;
 /// Smaller shares of keys or misses are not worth a sentence.
 const NOTABLE: f64 = 0.05;
 
-/// If `subject` is an eviction age of which anything is known, tells it beside the TTL and returns true.
-pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> bool {
+/// Tells the eviction age `subject` beside the TTL, as far as it is known.
+pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>) -> Option<String> {
     let Selector::Run(RunMeasure::EvictionAge(of)) = subject.selector else {
-        return false;
+        return None;
     };
     let entries = run.contenders(subject);
     let mut variants = run.variants.iter();
@@ -51,11 +50,10 @@ pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) 
             }
         }
     });
-    let unreached = unreached(run, subject, of, &name);
-    let is_told = reached.is_some() || unreached.is_some();
-    draft.say(reached);
-    draft.say(unreached);
-    is_told
+    reached
+        .into_iter()
+        .chain(unreached(run, subject, of, &name))
+        .reduce(|first, next| first + " " + &next)
 }
 
 /// Variants with the same TTL setting have slightly different mean TTLs if these are drawn at random.
@@ -93,18 +91,18 @@ fn unreached(
     })
 }
 
-pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
-    let is_asked = run.plan.asks_for_fates();
-    if is_asked {
-        for gap in run.recording.fate_gaps() {
-            draft.say(gap.to_owned());
-        }
-        draft.add(lever(run));
+/// Says why keys are gone, where a reader would blame the eviction policy for them.
+pub(super) fn tell(run: &Run<'_>) -> Vec<String> {
+    if run.plan.asks_for_fates() {
+        run.recording
+            .fate_gaps()
+            .into_iter()
+            .map(str::to_owned)
+            .collect()
     } else if run.topic == Topic::Survival {
-        draft.say(expired(run));
-        draft.say(deleted(run));
-    } else if run.topic == Topic::HitRatio {
-        draft.add(lever(run));
+        expired(run).into_iter().chain(deleted(run)).collect()
+    } else {
+        Vec::new()
     }
 }
 
@@ -148,7 +146,10 @@ fn deleted(run: &Run<'_>) -> Option<String> {
 
 /// Says what can prevent the misses of the variant that has the fewest. A refilled key gets a new TTL, so more memory turns some
 /// misses after an eviction into misses after an expiry.
-fn lever(run: &Run<'_>) -> Option<String> {
+pub(super) fn lever(run: &Run<'_>) -> Option<String> {
+    if !run.plan.asks_for_fates() && run.topic != Topic::HitRatio {
+        return None;
+    }
     let all = run
         .variants
         .iter()

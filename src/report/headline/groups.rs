@@ -3,9 +3,10 @@
 use super::ranking::{achievement, extremes, measured_once};
 use super::run::{Entry, Run, Variant};
 use super::subject::Subject;
-use super::words::{counted, join, list};
+use super::words::{join, list};
 use cachebench_model::plan::experiment::{Dimension, SEPARATOR};
 use cachebench_model::stats::format;
+use cachebench_support::words::counted;
 use cachebench_verdicts::findings::ranking::is_varied_load;
 use cachebench_verdicts::findings::{Basis, Group, Grouping};
 
@@ -16,7 +17,7 @@ const GROUPS_MAX: usize = 3;
 pub(super) fn size(variant: Variant<'_>) -> String {
     let first = variant.record.repetitions.first();
     match first.map(|repetition| (repetition.capacity_keys, repetition.maxmemory_bytes)) {
-        Some((Some(keys), _)) => counted(keys as f64, "key"),
+        Some((Some(keys), _)) => counted(keys, "key"),
         Some((None, bytes)) if bytes > 0 => format::bytes(bytes as f64),
         _ => "no limit".to_owned(),
     }

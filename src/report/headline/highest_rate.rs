@@ -1,9 +1,6 @@
 //! The highest rate within an objective: its interval, and what prevented a higher one.
 
-use super::draft::Draft;
-use super::model::Series;
 use super::run::Run;
-use super::stalls;
 use super::words::capitalized;
 use crate::bottleneck;
 use cachebench_model::recording::bottleneck::Bottleneck;
@@ -11,42 +8,31 @@ use cachebench_model::recording::network::DISTANT_S;
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::search::{Found, Limit};
 use cachebench_model::stats::format::{seconds, short};
+use cachebench_support::lists::distinct;
 use cachebench_verdicts::findings::topic::{PHASES_MAX, Topic, searches};
 
-/// Gives the results of the last searches of a workload that compares nothing. Returns false if the answer is about something else.
-pub(super) fn tell_single(run: &Run<'_>, draft: &mut Draft) -> bool {
+/// Gives the results of the last searches of a workload that compares nothing, unless the answer is about something else.
+pub(super) fn tell_single(run: &Run<'_>) -> Option<Vec<String>> {
     let found = searches(run.recording);
-    if run.is_compared || !run.is_about(Topic::Speed) {
-        return false;
-    }
-    for found in &found[found.len().saturating_sub(PHASES_MAX)..] {
-        tell_search(run, found, draft);
-    }
-    !found.is_empty()
+    let last = &found[found.len().saturating_sub(PHASES_MAX)..];
+    (run.is_about(Topic::Speed) && !found.is_empty())
+        .then(|| last.iter().map(|found| tell_search(run, found)).collect())
 }
 
-fn tell_search(run: &Run<'_>, found: &Found, draft: &mut Draft) {
-    let (objective, place, rate) = (
-        &found.objective,
-        run.in_phase(&found.phase),
-        short(found.highest_rate),
-    );
+fn tell_search(run: &Run<'_>, found: &Found) -> String {
+    let objective = format!("{}{}", found.objective, run.in_phase(&found.phase));
+    let rate = short(found.highest_rate);
+    let bottleneck = bottleneck_of(run, found);
     let result = match (found.high.map(short), found.repetitions) {
-        _ if found.highest_rate == 0.0 && bottleneck_of(run, found) == Bottleneck::RoundTrip => {
+        _ if found.highest_rate == 0.0 && bottleneck == Bottleneck::RoundTrip => {
             let round_trip = seconds(
                 records(run, found)
                     .first()
                     .map_or(0.0, |phase| phase.round_trip_s()),
             );
-            let round_trip = draft.cite_text(
-                run.variants[0],
-                Series::of_phase(run, "idle round trip", &found.phase),
-                round_trip,
+            return format!(
+                "No rate can meet {objective}, because the idle round trip to the server is {round_trip}. Raise the limit, or run cachebench closer to the server."
             );
-            return draft.say(format!(
-                "No rate can meet {objective}{place}, because the idle round trip to the server is {round_trip}. Raise the limit, or \
-                 run cachebench closer to the server."
-            ));
         }
         (Some(lowest), _) if found.highest_rate == 0.0 => {
             let cause = match found.limit {
@@ -56,9 +42,7 @@ fn tell_search(run: &Run<'_>, found: &Found, draft: &mut Draft) {
                 }
                 other => format!(" The reason was {}, not the server.", other.name()),
             };
-            return draft.say(format!(
-                "No rate met {objective}{place}, not even {lowest} requests/s.{cause}"
-            ));
+            return format!("No rate met {objective}, not even {lowest} requests/s.{cause}");
         }
         (None, _) => format!("at least {rate} requests/s"),
         (Some(high), 1) => format!("{rate} requests/s; {high}/s was too much"),
@@ -67,37 +51,10 @@ fn tell_search(run: &Run<'_>, found: &Found, draft: &mut Draft) {
             short(found.low)
         ),
     };
-    let limit = limit(found.limit, bottleneck_of(run, found), "");
-    draft.say(format!(
-        "The highest rate with {objective}{place} was {result}. {limit}"
-    ));
-}
-
-/// Names the longest stall that has made a trial miss its objective. The trial that stands for the phase may have had none.
-fn tell_stall(run: &Run<'_>, draft: &mut Draft) {
-    let searches = run.variants.iter().flat_map(|variant| {
-        let phases = variant.record.phases();
-        phases
-            .filter_map(move |phase| Some((variant, phase, phase.search.as_ref()?.stall.as_ref()?)))
-    });
-    let Some((variant, phase, stall)) =
-        searches.max_by(|a, b| a.2.length_s.total_cmp(&b.2.length_s))
-    else {
-        return;
-    };
-    let head = Series::of_phase(run, "longest stall", &phase.name);
-    let length = draft.cite_text(*variant, head, seconds(stall.length_s));
-    let node = stall
-        .node
-        .as_ref()
-        .map(|node| format!(" on {node}"))
-        .unwrap_or_default();
-    draft.say(format!(
-        "Trials missed the objective{} because of stalls of up to {length}{node} ({}).",
-        run.with(&[variant.label]),
-        stall.blame.told()
-    ));
-    draft.find(stalls::finding(run, *variant, &phase.name));
+    format!(
+        "The highest rate with {objective} was {result}. {}",
+        limit(found.limit, bottleneck, "")
+    )
 }
 
 /// The phase of a search in each repetition.
@@ -156,22 +113,17 @@ fn limit(limit: Limit, bottleneck: Bottleneck, with: &str) -> String {
 }
 
 /// Names the variants in which no rate met the objective, or in which the server was not the limit.
-pub(super) fn tell_limits(run: &Run<'_>, draft: &mut Draft) {
-    let found = searches(run.recording);
-    tell_stall(run, draft);
+pub(super) fn tell_limits(run: &Run<'_>) -> Vec<String> {
     if !run.is_compared && run.is_about(Topic::Speed) {
-        return;
+        return Vec::new();
     }
+    let found = searches(run.recording);
     let with = |is_wanted: &dyn Fn(&Found) -> bool| {
         let wanted = found.iter().filter(|found| is_wanted(found));
-        let mut labels: Vec<&str> = wanted
-            .filter_map(|found| Some(run.recorded_as(&found.variant)?.label))
-            .collect();
-        labels.dedup();
+        let labels =
+            distinct(wanted.filter_map(|found| Some(run.recorded_as(&found.variant)?.label)));
         (!labels.is_empty()).then(|| run.with(&labels))
     };
-    let without_rate = with(&|found| found.highest_rate == 0.0);
-    draft.say(without_rate.map(|with| format!("No rate met the objective{with}.")));
     let cause_of = |found: &Found| match (found.limit, bottleneck_of(run, found)) {
         (Limit::Server, bottleneck)
             if found.highest_rate == 0.0 && bottleneck != Bottleneck::RoundTrip =>
@@ -181,15 +133,15 @@ pub(super) fn tell_limits(run: &Run<'_>, draft: &mut Draft) {
         (Limit::Server, bottleneck) => Some((Limit::Server, bottleneck)),
         (other, _) => Some((other, Bottleneck::Unknown)),
     };
-    let mut told = Vec::new();
-    for cause in found.iter().filter_map(cause_of) {
-        let sentence = with(&|found| cause_of(found) == Some(cause))
-            .map(|with| limit(cause.0, cause.1, &with));
-        match cause.0 {
-            _ if told.contains(&cause) => {}
-            Limit::Server => draft.add(sentence),
-            _ => draft.say(sentence),
-        }
-        told.push(cause);
-    }
+    let causes = distinct(found.iter().filter_map(cause_of)).into_iter();
+    let limits = causes.filter_map(|cause| {
+        Some(limit(
+            cause.0,
+            cause.1,
+            &with(&|found| cause_of(found) == Some(cause))?,
+        ))
+    });
+    let without_rate = with(&|found| found.highest_rate == 0.0)
+        .map(|with| format!("No rate met the objective{with}."));
+    without_rate.into_iter().chain(limits).collect()
 }

@@ -1,21 +1,18 @@
-//! Puts the findings that answer a workload's question into two or three sentences, and chooses the figures of the first table.
+//! Words the answer to a workload's question: its first finding, what explains that, and the worst problem.
 //!
-//! `verdicts` selects the findings. What went wrong, such as failed requests and lost writes, is always part of the answer ([`faults`]).
+//! `verdicts` selects the findings and diagnoses the problems. [`table`] chooses the figures that stand below the answer.
 
 mod application;
 mod balance;
-mod draft;
+mod caveats;
 mod fates;
-mod faults;
 mod groups;
 mod highest_rate;
-mod hit_ratio;
-mod lost_writes;
-mod memory;
 mod model;
 mod outage;
 mod ranking;
 mod replies;
+mod risk;
 mod run;
 mod set_up;
 mod single;
@@ -25,35 +22,33 @@ mod stalls;
 mod steady_state;
 pub(super) mod subject;
 mod survival;
+mod table;
 mod warm_log;
 mod words;
 mod worst_second;
 
 pub use self::balance::imbalance;
-pub(crate) use self::faults::{EVICTED_OTHERS, not_ranked};
 pub use self::model::Series;
 pub(crate) use self::model::{Headline, busy_share, has_outage, has_stalls};
+pub(crate) use self::risk::not_ranked;
 pub(crate) use self::run::{in_phase, labels_of};
 pub(crate) use self::words::capitalized;
 
-use self::draft::Draft;
 use self::run::Run;
-use self::subject::Subject;
-use super::figures::{VariantFigures, variants_of};
-use cachebench_model::plan::metric::{AnyMetric, Part};
 use cachebench_model::recording::records::Recording;
-use cachebench_verdicts::findings::ranking::is_known;
 use cachebench_verdicts::findings::topic::Topic;
-use cachebench_verdicts::findings::{Basis, Conclusion, Finding, phases, select};
+use cachebench_verdicts::findings::{Conclusion, Finding, select};
+use cachebench_verdicts::gate::expectations::passage;
+use cachebench_verdicts::verdict::Passage;
+
+/// Details are added up to this number of sentences and characters, which is five lines of a terminal.
+const SENTENCES_MAX: usize = 3;
+const CHARACTERS_MAX: usize = 400;
 
 pub fn of(recording: &Recording) -> Headline {
-    with_figures(recording, &variants_of(recording))
-}
-
-/// Like [`of`], for a caller that has the figures of the recording's variants.
-pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) -> Headline {
-    let (labels, answer) = (labels_of(recording), select::answer(recording));
-    let run = Run::new(recording, figures, &labels, &answer);
+    let labels = labels_of(recording);
+    let answer = select::answer(recording);
+    let run = Run::new(recording, &labels, &answer);
     if run.variants.is_empty() {
         let nothing = if recording.any_phase(|phase| phase.blocked > 0) {
             "Nothing was measured, because all requests were still waiting for data at the end."
@@ -65,151 +60,149 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
             ..Headline::default()
         };
     }
-    let mut draft = Draft::new(&run);
-    if !run.is_compared && run.is_about(Topic::Speed) {
-        speed::cite_phases(&run, &mut draft);
+    let series = table::series(&run);
+    let findings = with_further_findings(&run, &series);
+    let mut risk = risk::tell(&run);
+    let mut sentences: Vec<String> = run
+        .findings
+        .iter()
+        .flat_map(|finding| tell(&run, finding))
+        .collect();
+    if sentences.is_empty() {
+        sentences.extend(risk.take());
     }
-    // The deciding metric comes first in the table, also if a doubt about another one comes first in the answer.
-    for finding in run.deciding().into_iter().chain(run.findings) {
-        draft.cite_finding(&run, finding);
+    sentences.extend(caveats::all(&run, &findings));
+    if sentences.is_empty() {
+        sentences.push("The measured phases have no result.".to_owned());
     }
-    for finding in run.findings {
-        tell(&run, finding, &mut draft);
+    if let Some(failure) = failed_expectations(&run) {
+        sentences[0] = format!("{}, and {failure}.", sentences[0].trim_end_matches('.'));
     }
-    add_details(&run, &mut draft);
-    add_other_phases(&run, &mut draft);
-    if !steady_state::tell(&run, &mut draft) && !run.is_undecided() {
-        warm_log::tell(&run, &mut draft);
-        set_up::tell(&run, &mut draft);
+    for detail in details(&run) {
+        let all = sentences.iter().chain(&risk);
+        let characters: usize = all
+            .clone()
+            .chain([&detail])
+            .map(|text| text.chars().count() + 1)
+            .sum();
+        if all.count() < SENTENCES_MAX && characters <= CHARACTERS_MAX {
+            sentences.push(detail);
+        }
     }
-    fates::tell(&run, &mut draft);
-    speed::tell_replica_lag(&run, &mut draft);
-    stalls::tell(&run, &mut draft);
-    replies::tell(&run, &mut draft);
-    memory::tell(&run, &mut draft);
-    faults::tell(&run, &mut draft);
-    draft.finish()
+    Headline {
+        sentences,
+        told_warning: risk::warning(&run).cloned(),
+        risk,
+        notes: table::notes(&run, &series),
+        topic: run.topic,
+        phases: run
+            .asked_phases()
+            .iter()
+            .map(|phase| phase.name.clone())
+            .collect(),
+        chosen: sizes::marked(&run),
+        findings,
+        series,
+    }
 }
 
 /// Words a finding. The table has the values of those that only add a metric.
-fn tell(run: &Run<'_>, finding: &Finding, draft: &mut Draft) {
+fn tell(run: &Run<'_>, finding: &Finding) -> Vec<String> {
     if matches!(finding.conclusion, Conclusion::Outage { .. }) {
-        return outage::tell(run, finding, draft);
+        return outage::tell(run, finding);
     }
     let Some(subject) = run.subject_of(finding) else {
-        return faults::tell_absence(run, draft);
+        return risk::tell_absence(run).into_iter().collect();
     };
-    match &finding.conclusion {
+    let told = match &finding.conclusion {
         Conclusion::NotSteady { steady, variant } => {
-            _ = steady_state::tell_unsteady(run, &subject, steady, *variant, draft)
+            steady_state::tell(run, &subject, steady, *variant)
         }
         Conclusion::Undecided { cells, low, high } => {
-            _ = warm_log::tell_undecided(run, cells.len(), [*low, *high], draft)
+            warm_log::tell_undecided(run, cells.len(), [*low, *high])
         }
         Conclusion::SmallestSize { cells, are_given } => {
-            sizes::tell(run, &subject, cells, *are_given, draft)
+            return sizes::tell(run, &subject, cells, *are_given);
         }
-        Conclusion::ShortestTtl { cells } => _ = sizes::tell_ttls(run, &subject, cells, draft),
-        Conclusion::Slowdown => _ = application::tell_slowdown(run, finding, draft),
+        Conclusion::ShortestTtl { cells } => sizes::tell_ttls(run, &subject, cells),
+        Conclusion::Slowdown => application::tell_slowdown(run, finding),
         Conclusion::Objective {
             met,
             missed,
             inconclusive,
             best,
         } if subject.is_speed() => {
-            draft.say(best.and_then(|best| application::best(run, best)));
-            application::tell_objective(run, &subject, [met, missed, inconclusive], draft);
+            application::tell_objective(run, &subject, [met, missed, inconclusive], *best)
         }
-        Conclusion::Objective { met, .. } => sizes::tell_met_only_with(run, met, draft),
-        Conclusion::Change { before } => {
-            outage::tell_change(run, &subject, [before, &finding.values], draft)
-        }
-        Conclusion::GreatestLoss => draft.say(ranking::greatest_loss(run, &subject, finding)),
-        _ if run.chosen().is_some() => {}
-        _ if fates::tell_age(run, &subject, draft) => {}
-        _ if run.deciding() != Some(finding) => {}
-        _ if highest_rate::tell_single(run, draft) => {}
-        _ if run.is_compared => {
-            let special = speed::peak_of_loads(run, &subject, finding)
-                .or_else(|| balance::growth(run, draft));
-            let spaces = run
-                .is_about(Topic::HitRatio)
-                .then(|| hit_ratio::by_space(run, draft));
-            let ranked =
-                ranking::tell(run, &subject, finding).map(|ranked| match spaces.flatten() {
-                    Some(spaces) => format!("{ranked}; {spaces}."),
-                    None => ranked + ".",
-                });
-            draft.say(special.or(ranked));
-        }
-        _ => single::tell(run, draft),
+        Conclusion::Objective { met, .. } => Some(sizes::tell_met_only_with(run, met)),
+        Conclusion::Change { before } => Some(outage::tell_change(
+            run,
+            &subject,
+            [before, &finding.values],
+        )),
+        Conclusion::GreatestLoss => ranking::greatest_loss(run, &subject, finding),
+        _ if run.chosen().is_some() => None,
+        _ if subject.is_eviction_age() => fates::tell_age(run, &subject),
+        _ if run.deciding() != Some(finding) => None,
+        _ if run.is_compared => speed::peak_of_loads(run, &subject, finding)
+            .or_else(|| balance::growth(run))
+            .or_else(|| ranking::tell(run, &subject, finding)),
+        _ => return highest_rate::tell_single(run).unwrap_or_else(|| single::tell(run)),
+    };
+    told.into_iter().collect()
+}
+
+/// A search for a size says itself that no size meets its objectives.
+fn failed_expectations(run: &Run<'_>) -> Option<String> {
+    let verdicts = run.recording.expectations.iter();
+    let failed: Vec<_> = verdicts
+        .filter(|verdict| passage(run.recording, verdict) == Passage::Failed)
+        .collect();
+    match failed[..] {
+        _ if run.chosen().is_some_and(<[usize]>::is_empty) || !run.is_complete() => None,
+        [] => None,
+        [only] => Some(format!(
+            "the expectation `{}` was not met{}",
+            only.text,
+            run.with(&[run.recorded_as(&only.variant)?.label])
+        )),
+        _ => Some(format!("{} expectations were not met", failed.len())),
     }
 }
 
-/// Adds what explains or qualifies the findings.
-fn add_details(run: &Run<'_>, draft: &mut Draft) {
-    if run.chosen().is_some() || run.is_undecided() {
-        return;
-    }
-    if run.plan.answer.is_empty() {
-        match run.topic {
-            Topic::Survival => survival::explain(run, draft),
-            Topic::HitRatio => hit_ratio::add_details(run, draft),
-            Topic::Speed => speed::add_details(run, draft),
-            Topic::Delivery => speed::cite_medians(run, draft),
-            _ => {}
-        }
-    } else {
-        outage::tell_beside(run, draft);
-    }
-    balance::add_details(run, draft);
-    highest_rate::tell_limits(run, draft);
-    worst_second::tell(run, draft);
-    let subjects = run
-        .findings
+/// What explains the findings, but can be left out of a long answer.
+fn details(run: &Run<'_>) -> impl Iterator<Item = String> {
+    let is_hit_ratio = run.is_about(Topic::HitRatio) && !run.is_undecided();
+    let of_keys = [
+        single::by_space(run)
+            .filter(|_| is_hit_ratio && !run.is_compared)
+            .map(|clause| capitalized(&clause) + "."),
+        single::values(run, &survival::groups(run)).filter(|_| is_hit_ratio && !run.is_compared),
+        speed::misses(run).and_then(|hits| single::values(run, &[hits])),
+    ];
+    let others = [
+        outage::tell_beside(run),
+        balance::tell_beside(run),
+        fates::lever(run),
+        speed::tell_replica_lag(run),
+        risk::tell_kept_writes(run).filter(|_| run.topic != Topic::Outage),
+    ];
+    of_keys.into_iter().chain(others).flatten()
+}
+
+/// Adds the findings behind the caveats and the table to those that answer the question.
+fn with_further_findings(run: &Run<'_>, series: &[Series]) -> Vec<Finding> {
+    let mut findings = run.findings.to_vec();
+    findings.extend(outage::unexplained_finding(run));
+    findings.extend(stalls::finding(run));
+    for subject in series
         .iter()
-        .filter_map(|finding| run.subject_of(finding));
-    let unknown = subjects.filter(|subject| !is_known(run.recording, subject.selector));
-    let titles: Vec<_> = unknown.map(|subject| subject.title()).collect();
-    let advice = match run.basis {
-        Basis::Measured | Basis::Predicted => "",
-        Basis::Simulated => " A simulation has no server, so try `cachebench run`.",
-        Basis::Steady => {
-            " The steady state has no single requests, so simulate them without `--steady`."
-        }
-    };
-    if !titles.is_empty() && !run.is_about(Topic::Application) && !run.is_about(Topic::Outage) {
-        draft.say(format!("Not measured: {}.{advice}", words::list(&titles)));
-    }
-}
-
-/// Shows the deciding metric in the other measured phases, or in those with a label. The last phase alone would hide a dip, such as
-/// that during a crawl.
-fn add_other_phases(run: &Run<'_>, draft: &mut Draft) {
-    // Operations are numbered within their phase, so they cannot be followed across phases.
-    let Some(AnyMetric::Phase(_, part @ (Part::Whole | Part::Space(_)), measure)) =
-        draft.deciding_metric()
-    else {
-        return;
-    };
-    if !run.is_compared
-        || ![
-            Topic::HitRatio,
-            Topic::Speed,
-            Topic::Delivery,
-            Topic::Application,
-        ]
-        .contains(&run.topic)
+        .filter_map(|series| subject::Subject::of(run.plan, series.metric?))
     {
-        return;
-    }
-    let (measured, labels) = (phases::measured(run.plan), &run.plan.labels.phases);
-    for (index, phase) in run.plan.phases.iter().enumerate() {
-        if measured.iter().any(|other| other.name == phase.name)
-            && (labels.is_empty() || labels.contains_key(&phase.name))
-            && let Some(subject) = Subject::of(run.plan, AnyMetric::Phase(index, part, measure))
-        {
-            draft.add_extra(run, &subject);
+        let measured = Finding::measurement(run.recording, subject.selector);
+        if findings.iter().all(|known| known.metric != measured.metric) {
+            findings.push(measured);
         }
     }
+    findings
 }

@@ -1,7 +1,8 @@
 //! An answer in words, and the figures that it cites.
 
-use super::run::Run;
+use super::run::{Entry, Run};
 use cachebench_model::plan::metric::AnyMetric;
+use cachebench_model::recording::warning::Warning;
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{Conclusion, Finding};
 
@@ -11,6 +12,8 @@ pub struct Headline {
     pub sentences: Vec<String>,
     /// What went wrong, if the sentences answer the question in spite of it.
     pub risk: Option<String>,
+    /// The warning of the recording that `risk` tells.
+    pub told_warning: Option<Warning>,
     /// What the figures of the first table mean. They stand below it.
     pub notes: Vec<String>,
     /// What the sentences and the first table rest on. The first one answers the question.
@@ -41,6 +44,8 @@ pub struct Series {
     pub is_extra: bool,
     /// If the figure counts what went wrong, the place of the variant with the most.
     pub worst: Option<usize>,
+    /// What the figure means, if its name does not say that.
+    pub note: Option<&'static str>,
     /// The place of each variant in the recording, and its value as the sentences have it.
     pub values: Vec<(usize, String)>,
 }
@@ -61,6 +66,24 @@ impl Series {
             title: format!("{name}{}", run.in_phase(phase)),
             phase: phase.to_owned(),
             ..Self::named(name)
+        }
+    }
+
+    /// Gives this head the values of the `entries`.
+    pub(super) fn with(self, entries: &[Entry<'_>], say: impl Fn(f64) -> String) -> Self {
+        let values = entries
+            .iter()
+            .map(|entry| (entry.variant.index, say(entry.value)));
+        Self {
+            values: values.collect(),
+            ..self
+        }
+    }
+
+    pub(super) fn extra(self) -> Self {
+        Self {
+            is_extra: true,
+            ..self
         }
     }
 

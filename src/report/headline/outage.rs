@@ -1,22 +1,23 @@
 //! Words what clients noticed of events in a cluster: how long keys were not served, and what the cache held afterwards.
 
-use super::draft::Draft;
 use super::model::Series;
-use super::ranking::{self, listing};
+use super::ranking::listing;
 use super::run::{Entry, Run};
 use super::subject::Subject;
-use super::words::{capitalized, counted, join, quoted};
-use super::{hit_ratio, single, survival};
-use cachebench_model::plan::metric::PhaseMeasure;
+use super::words::{capitalized, join, quoted};
+use super::{risk, single, survival};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{ClusterAction, ClusterNode};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::outages::{DueRequests, Symptom, Unobserved};
-use cachebench_model::recording::records::{EventRecord, Repetition};
+use cachebench_model::recording::records::{EventRecord, PhaseRecord, Repetition};
+use cachebench_model::recording::recovery::Unexplained;
 use cachebench_model::stats::format;
 use cachebench_support::lists::distinct;
+use cachebench_support::words::counted;
 use cachebench_verdicts::findings::outage::{self, Cause, causes, eventful, events};
 use cachebench_verdicts::findings::topic::Topic;
-use cachebench_verdicts::findings::{Conclusion, Finding, Value};
+use cachebench_verdicts::findings::{Conclusion, Finding, Value, phases};
 
 /// A smaller fall of the hit ratio is no effect of an event.
 const FALL_MIN: f64 = 0.01;
@@ -62,56 +63,43 @@ fn named<'a>(events: impl Iterator<Item = &'a EventRecord>) -> Vec<String> {
     distinct(events.map(|event| quoted(&event.what)))
 }
 
-pub(super) fn tell(run: &Run<'_>, finding: &Finding, draft: &mut Draft) {
-    for phase in eventful(run.recording) {
-        draft.about(Some(&phase.name));
-    }
-    cite_recovery(run, draft);
-    let sentence =
-        interruption(run, &finding.values).unwrap_or_else(|| undisturbed(run, finding, draft));
-    draft.say(sentence);
-    cite_new_master(run, draft);
-    if let Conclusion::Outage { due: Some(due) } = finding.conclusion {
-        tell_due_requests(run, due, draft);
-    }
-    let losses = survival::losses(run, draft).or_else(|| hits_afterwards(run, draft));
-    draft.say(losses);
-    draft.add(empty_master(run));
+pub(super) fn tell(run: &Run<'_>, finding: &Finding) -> Vec<String> {
+    let outage = interruption(run, &finding.values).unwrap_or_else(|| undisturbed(run, finding));
+    let others = [
+        tell_due_requests(run, finding),
+        single::values(run, &losses(run)),
+        empty_master(run),
+        risk::tell_kept_writes(run),
+    ];
+    std::iter::once(outage)
+        .chain(others.into_iter().flatten())
+        .collect()
 }
 
 /// Adds the events to an answer with the metrics that the workload names.
-pub(super) fn tell_beside(run: &Run<'_>, draft: &mut Draft) {
-    if run.topic != Topic::Outage {
-        if let Some(cause) = empty_master(run) {
-            draft.begin_with(cause);
-        } else if let Some(sentence) = interruption(run, &outage::finding(run.recording).values) {
-            cite_recovery(run, draft);
-            draft.add(sentence);
-        }
+pub(super) fn tell_beside(run: &Run<'_>) -> Option<String> {
+    if run.plan.answer.is_empty() || run.topic == Topic::Outage {
+        return None;
     }
-    cite_new_master(run, draft);
+    empty_master(run).or_else(|| interruption(run, &outage::finding(run.recording).values))
 }
 
 /// Whether the sentence about the requests that were due during the outages has all failed requests of the run.
 pub(super) fn has_told_failures(run: &Run<'_>) -> bool {
-    matches!(run.deciding().map(|finding| &finding.conclusion), Some(Conclusion::Outage { due: Some(due) })
-        if run.variants[0].sum(PhaseMeasure::Errors) == due.failed as f64)
+    let failed: u64 = run.variants[0]
+        .record
+        .phases()
+        .map(PhaseRecord::failed)
+        .sum();
+    matches!(run.deciding().map(|finding| &finding.conclusion), Some(Conclusion::Outage { due: Some(due) }) if due.failed == failed)
 }
 
 /// Says what became of the requests that were due between the events and the recovery. Several variants have that with their events.
-fn tell_due_requests(run: &Run<'_>, due: DueRequests, draft: &mut Draft) {
-    let variant = run.variants[0];
-    let repetitions = &variant.record.repetitions;
-    let mut cite = |name, text| draft.cite_text(variant, Series::named(name), text);
-    cite("requests due", format::count(due.all()));
-    cite("in time", format::count(due.in_time));
-    cite("late", format::count(due.late));
-    if due.late > 0 {
-        cite("latest", format::seconds(due.latest_s));
-    }
-    if !has_told_failures(run) || due.failed == 0 || repetitions.len() > 1 {
-        cite("failed", format::count(due.failed));
-    }
+fn tell_due_requests(run: &Run<'_>, finding: &Finding) -> Option<String> {
+    let Conclusion::Outage { due: Some(due) } = finding.conclusion else {
+        return None;
+    };
+    let repetitions = &run.variants[0].record.repetitions;
     let after_events = |repetition: &Repetition| {
         repetition
             .outages()
@@ -125,103 +113,126 @@ fn tell_due_requests(run: &Run<'_>, due: DueRequests, draft: &mut Draft) {
         1 => "meanwhile".to_owned(),
         all => format!("meanwhile in all {all} repetitions"),
     };
-    draft.say(format!("{}.", due.told(&when)));
+    Some(format!("{}.", due.told(&when)))
 }
 
-/// Gives the time that the cluster itself has needed, if a client library has needed clearly more.
-fn cite_new_master(run: &Run<'_>, draft: &mut Draft) {
+pub(super) fn series(run: &Run<'_>, finding: &Finding, due: Option<DueRequests>) -> Vec<Series> {
+    let head = match eventful(run.recording)[..] {
+        [only] => run.subject(only, PhaseMeasure::Recovery).head(),
+        _ => Series::named("recovery"),
+    };
+    let mut all = vec![head.with(
+        &run.entries(&outage::largest(run.recording, PhaseMeasure::Recovery)),
+        format::seconds,
+    )];
+    if let Some(due) = due {
+        let mut counts = vec![
+            ("requests due", due.all()),
+            ("in time", due.in_time),
+            ("late", due.late),
+        ];
+        counts.extend(
+            (!has_told_failures(run) || due.failed == 0 || run.is_repeated())
+                .then_some(("failed", due.failed)),
+        );
+        all.extend(counts.into_iter().map(|(name, count)| Series {
+            values: vec![(0, format::count(count))],
+            ..Series::named(name)
+        }));
+    } else if interruption(run, &finding.values).is_none() {
+        all.push(Series::named("slowest request").with(&slowest(run), format::seconds));
+    }
+    all
+}
+
+/// The time that the cluster itself has needed, where a client library has needed clearly more.
+pub(super) fn series_beside(run: &Run<'_>) -> Option<Series> {
     let entries = run.each_variant(|variant| {
-        if run.experiment.plan(variant.index).client.is_plain() {
-            return None;
-        }
         let outages = variant
             .record
             .repetitions
             .iter()
             .flat_map(causes)
             .flat_map(|cause| cause.outages);
-        let replaced = outages.filter_map(|outage| Some((outage.new_master_s?, outage.length_s)));
-        let later = replaced.filter(|(named_s, length_s)| length_s - named_s > LIBRARY_MIN_S);
-        later.map(|(named_s, _)| named_s).reduce(f64::max)
+        let later = outages.filter_map(|outage| {
+            outage
+                .new_master_s
+                .filter(|named_s| outage.length_s - named_s > LIBRARY_MIN_S)
+        });
+        later
+            .reduce(f64::max)
+            .filter(|_| !run.experiment.plan(variant.index).client.is_plain())
     });
-    if !entries.is_empty() {
-        draft.cite_derived("new master", &entries, format::seconds);
-        draft.note("New master: the time until a replica took over, if the client library needed clearly longer.");
-    }
+    (!entries.is_empty()).then(|| Series {
+        note: Some("New master: the time until a replica took over, if the client library needed clearly longer."),
+        ..Series::named("new master").with(&entries, format::seconds)
+    })
 }
 
-/// Begins the answer with the longest outage that no event explains.
-pub(super) fn tell_unexplained(run: &Run<'_>, draft: &mut Draft) {
-    let outages = run.variants.iter().flat_map(|variant| {
-        let own = run
-            .recording
-            .unexplained_outages(variant.record)
-            .into_iter();
-        own.map(move |found| (variant.label, found))
-    });
-    let outages: Vec<_> = outages.collect();
-    let Some((label, found)) = outages
-        .iter()
-        .max_by(|a, b| a.1.outage.length_s.total_cmp(&b.1.outage.length_s))
-    else {
-        return;
-    };
-    let longest = &found.outage;
-    let others = match outages.len() {
-        1 => String::new(),
-        count => {
-            let all_s = outages.iter().map(|(_, found)| found.outage.length_s).sum();
-            format!(
-                ", in the longest of {count} outages that took {} together",
-                format::seconds(all_s)
-            )
-        }
-    };
-    let is_bench = run.recording.is_plain_bench();
-    let place = if is_bench || run.plan.loads().count() == 1 {
+/// The outages that no event explains, each with its variant. The longest comes first.
+fn unexplained<'a>(run: &Run<'a>) -> Vec<(&'a str, Unexplained<'a>)> {
+    let mut all = Vec::new();
+    for variant in &run.variants {
+        all.extend(
+            run.recording
+                .unexplained_outages(variant.record)
+                .into_iter()
+                .map(|found| (variant.label, found)),
+        );
+    }
+    all.sort_by(|a, b| b.1.outage.length_s.total_cmp(&a.1.outage.length_s));
+    all
+}
+
+/// The first screen of `bench` has the requests of a stall in a table instead.
+fn due_in(run: &Run<'_>, found: &Unexplained<'_>) -> Option<DueRequests> {
+    found.requests.filter(|due| {
+        due.all() > 0
+            && (!run.recording.is_plain_bench() || found.outage.symptom != Symptom::Silence)
+    })
+}
+
+pub(super) fn unexplained_finding(run: &Run<'_>) -> Option<Finding> {
+    let due = Some(due_in(run, &unexplained(run).first()?.1)?);
+    Some(Finding::concluding(
+        run.recording,
+        Scope::ALL.metric(PhaseMeasure::Recovery),
+        Conclusion::Outage { due },
+    ))
+}
+
+/// Tells the longest outage that no event explains.
+pub(super) fn tell_unexplained(run: &Run<'_>) -> Option<String> {
+    let outages = unexplained(run);
+    let (label, found) = outages.first()?;
+    let place = if run.in_phase(&found.phase.name).is_empty() {
         "the load".to_owned()
     } else {
         format!("phase {}", quoted(&found.phase.name))
     };
-    // The first screen of `bench` has the stall in a table instead.
-    if let Some(due) = found.requests
-        && due.all() > 0
-        && (!is_bench || longest.symptom != Symptom::Silence)
-    {
-        let recovery = Scope::ALL.metric(PhaseMeasure::Recovery);
-        draft.find(Finding::concluding(
-            run.recording,
-            recovery,
-            Conclusion::Outage { due: Some(due) },
-        ));
-        draft.begin_with(format!("{}.", due.told("meanwhile")));
-    }
-    if found.ends_with_timeout {
-        draft.begin_with("That outage ended when `timeouts.request` made the clients reconnect, so a lower timeout may shorten it.".to_owned());
-    }
-    draft.begin_with(format!(
-        "The {} {place}{}{others}.",
-        longest.told(found.phase.started_s),
+    let mut told = format!(
+        "The {} {place}{}",
+        found.outage.told(found.phase.started_s),
         run.with(&[label])
-    ));
-}
-
-fn cite_recovery(run: &Run<'_>, draft: &mut Draft) {
-    let head = match eventful(run.recording)[..] {
-        [only] => run.subject(only, PhaseMeasure::Recovery).series(),
-        _ => Series::named("recovery"),
-    };
-    let times = run.entries(&outage::largest(run.recording, PhaseMeasure::Recovery));
-    draft.cite_as(head, &times, |entry| format::seconds(entry.value));
+    );
+    if outages.len() > 1 {
+        let all_s = outages.iter().map(|(_, found)| found.outage.length_s).sum();
+        told += &format!(
+            ", in the longest of {} outages that took {} together",
+            outages.len(),
+            format::seconds(all_s)
+        );
+    }
+    told += ".";
+    if found.ends_with_timeout {
+        told += " That outage ended when `timeouts.request` made the clients reconnect, so a lower timeout may shorten it.";
+    }
+    told.extend(due_in(run, found).map(|due| format!(" {}.", due.told("meanwhile"))));
+    Some(told)
 }
 
 /// Says what the only event has done to a metric, whose `values` are those before and after it.
-pub(super) fn tell_change(
-    run: &Run<'_>,
-    subject: &Subject<'_>,
-    values: [&[Value]; 2],
-    draft: &mut Draft,
-) {
+pub(super) fn tell_change(run: &Run<'_>, subject: &Subject<'_>, values: [&[Value]; 2]) -> String {
     let (event, [old, new]) = (
         &run.plan.events[0].deed,
         values.map(|values| run.entries(values)),
@@ -238,17 +249,18 @@ pub(super) fn tell_change(
     let [from, to] =
         [&old, &new].map(|entries| listing(run, entries, |value| subject.format(value)));
     let verb = if has_fallen { "fell" } else { "went" };
-    draft.say(format!(
+    let mut told = format!(
         "After {}, the {}{} {verb} from {from} to {to}.",
         quoted(&event.to_string()),
         subject.noun,
         subject.part_after("of")
-    ));
+    );
     let has_evicted = |entry: &Entry<'_>| entry.variant.evicted() > Some(0.0);
     if has_fallen && new.iter().all(has_evicted) && matches!(event, ClusterAction::Failover { .. })
     {
-        draft.add("The cause is that new keys filled the cache, and the former replica did not know which keys to keep, because it had not seen its master's reads.".to_owned());
+        told += " The cause is that new keys filled the cache, and the former replica did not know which keys to keep, because it had not seen its master's reads.";
     }
+    told
 }
 
 /// Says for how long events interrupted the requests; `None` if they did not.
@@ -333,10 +345,10 @@ fn of_variants(run: &Run<'_>, entries: &[Entry<'_>], after: &str) -> String {
 }
 
 /// Describes events that interrupted no requests, as far as the run can know that.
-fn undisturbed(run: &Run<'_>, finding: &Finding, draft: &mut Draft) -> String {
+fn undisturbed(run: &Run<'_>, finding: &Finding) -> String {
     let names = named(events(run.recording));
     let names = if names.len() > 2 {
-        counted(names.len() as f64, "event")
+        counted(names.len() as u64, "event")
     } else {
         join(&names)
     };
@@ -367,12 +379,11 @@ fn undisturbed(run: &Run<'_>, finding: &Finding, draft: &mut Draft) -> String {
     } else {
         "Keys were served without an interruption"
     };
-    let slowest = run.entries(&outage::largest(run.recording, PhaseMeasure::LatencyMax));
+    let slowest = slowest(run);
     let Some(Entry { variant, value }) = slowest.iter().max_by(|a, b| a.value.total_cmp(&b.value))
     else {
         return format!("{what} during {names}.");
     };
-    draft.cite_derived("slowest request", &slowest, format::seconds);
     let is_starved = eventful(run.recording).iter().any(|phase| {
         run.recording
             .starved(variant.record, Some(&phase.name))
@@ -390,30 +401,44 @@ fn undisturbed(run: &Run<'_>, finding: &Finding, draft: &mut Draft) -> String {
     )
 }
 
-/// Gives the hit ratio of the last phase with or after events, if it is lower than before them.
-fn hits_afterwards(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
-    let first = run.plan.events.iter().map(|event| event.phase).min()?;
-    let is_before = |subject: &Subject<'_>| {
-        let mut before = run.plan.phases.iter().take(first);
-        before.any(|phase| Some(phase.name.as_str()) == subject.phase)
-    };
-    let (before, after): (Vec<_>, Vec<_>) =
-        hit_ratio::subjects(run).into_iter().partition(is_before);
+fn slowest<'a>(run: &Run<'a>) -> Vec<Entry<'a>> {
+    run.entries(&outage::largest(run.recording, PhaseMeasure::LatencyMax))
+}
+
+/// The metrics that show what the cache has lost: the survival rates if one is below 100%, or else a hit ratio that has fallen.
+pub(super) fn losses<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
     let lowest = |subject: &Subject<'_>| {
         run.variants
             .iter()
             .filter_map(|variant| variant.value(subject.selector))
             .fold(1.0, f64::min)
     };
-    let after = after
-        .iter()
-        .rev()
-        .find(|one| lowest(one) < before.last().map_or(1.0, lowest) - FALL_MIN)?;
-    match before.last() {
-        Some(before) if !run.is_compared => {
-            single::sentence(run, &[before.clone(), after.clone()], draft)
-        }
-        _ => ranking::values(run, after, draft),
+    let groups = survival::groups(run);
+    if let Some(group) = groups.iter().find(|group| lowest(group) < 1.0) {
+        return if run.is_compared {
+            vec![group.clone()]
+        } else {
+            groups
+        };
+    }
+    let first = run.plan.events.iter().map(|event| event.phase).min();
+    let hits = phases::metrics(run.recording, PhaseMeasure::HitRatio)
+        .into_iter()
+        .map(|metric| Subject::new(run.plan, metric));
+    let (mut before, after): (Vec<_>, Vec<_>) =
+        hits.partition(|subject| subject.metric.and_then(AnyMetric::phase) < first);
+    let before = before.pop();
+    let least = before.as_ref().map_or(1.0, lowest) - FALL_MIN;
+    match after
+        .into_iter()
+        .rfind(|subject| first.is_some() && lowest(subject) < least)
+    {
+        Some(after) => before
+            .filter(|_| !run.is_compared)
+            .into_iter()
+            .chain([after])
+            .collect(),
+        None => Vec::new(),
     }
 }
 
@@ -454,16 +479,16 @@ mod tests {
     }
 
     #[test]
-    fn dropped_replies_are_named_before_the_recovery() {
+    fn dropped_replies_are_named_beside_the_recovery() {
         let mut recording = failover("client: ioredis-6", 1.0);
         let Action::Load(load) = &mut recording.experiment.variants[0].plan.phases[1].action else {
             panic!("a pause");
         };
         load.lost_replies = LostReplies::First;
-        let first = &crate::headline::of(&recording).sentences[0];
+        let told = crate::headline::of(&recording).text();
         assert!(
-            first.starts_with("cachebench itself dropped replies in “mix”"),
-            "{first}"
+            told.contains("cachebench itself dropped replies in “mix”"),
+            "{told}"
         );
     }
 

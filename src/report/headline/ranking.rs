@@ -1,11 +1,11 @@
 //! Words the findings about one metric in several variants: its values, and which variant is the best.
 
-use super::draft::Draft;
-use super::groups;
 use super::run::{Entry, Run, labels};
 use super::subject::Subject;
 use super::words::{LISTED_MAX, join, list};
+use super::{groups, single};
 use cachebench_model::plan::Better;
+use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{Conclusion, Finding};
 use cachebench_workload::simulated_policy::BELADY;
 
@@ -24,20 +24,13 @@ pub(super) fn listing(run: &Run<'_>, entries: &[Entry<'_>], say: impl Fn(f64) ->
     }
 }
 
-/// Cites a further metric, and gives the value of each variant without calling one the best.
-pub(super) fn values(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> Option<String> {
-    draft.about(subject.phase);
-    draft.cite(run, subject).first()?;
-    Some(plain(run, subject, &run.contenders(subject)) + ".")
-}
-
-fn plain(run: &Run<'_>, subject: &Subject<'_>, entries: &[Entry<'_>]) -> String {
+pub(super) fn plain(run: &Run<'_>, subject: &Subject<'_>, entries: &[Entry<'_>]) -> String {
     let values = listing(run, entries, |value| subject.format(value));
     format!("The {} was {values}", subject.title())
 }
 
 pub(super) fn measured_once(run: &Run<'_>, subject: &Subject<'_>) -> &'static str {
-    if subject.is_speed() && run.each().is_empty() {
+    if subject.is_speed() && !run.is_repeated() {
         " (measured once; set `repeat` to be sure)"
     } else {
         ""
@@ -65,7 +58,6 @@ pub(super) fn achievement(subject: &Subject<'_>) -> [String; 2] {
 }
 
 /// Says which variant is the best, or that none clearly is. A trade-off is part of that sentence, which would suggest a winner without it.
-/// The sentence has no period.
 pub(super) fn tell(run: &Run<'_>, subject: &Subject<'_>, finding: &Finding) -> Option<String> {
     let entries = run.entries(&finding.values);
     let trade_off = run
@@ -83,16 +75,20 @@ pub(super) fn tell(run: &Run<'_>, subject: &Subject<'_>, finding: &Finding) -> O
         }
         _ => plain(run, subject, &entries),
     };
-    Some(match finding.conclusion {
-        Conclusion::Ranking {
-            optimum: Some(value),
-            ..
-        } => format!(
-            "{sentence}; the optimum ({BELADY}) is {}",
-            subject.format(value)
-        ),
-        _ => sentence,
-    })
+    let optimum = match finding.conclusion {
+        Conclusion::Ranking { optimum, .. } => {
+            optimum.map(|value| format!("the optimum ({BELADY}) is {}", subject.format(value)))
+        }
+        _ => None,
+    };
+    let spaces = single::by_space(run).filter(|_| run.is_about(Topic::HitRatio));
+    Some(
+        optimum
+            .into_iter()
+            .chain(spaces)
+            .fold(sentence, |all, clause| all + "; " + &clause)
+            + ".",
+    )
 }
 
 /// Sets the first variant of a finding against its last.

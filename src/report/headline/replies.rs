@@ -7,10 +7,8 @@ use cachebench_model::recording::replies::Replies;
 use cachebench_model::stats::format;
 use cachebench_verdicts::findings::phases;
 
-use super::draft::Draft;
-use super::ranking;
 use super::run::{Run, Variant};
-use super::single::Measured;
+use super::single::{self, Measured};
 use super::subject::Subject;
 use super::words::quoted;
 use crate::replies;
@@ -22,69 +20,44 @@ const TOLD_MAX: usize = 3;
 /// Fewer replies can all be nil by chance.
 const REPLIES_MIN: f64 = 20.0;
 
-pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
-    let (mut counted, mut empty) = (Vec::new(), Vec::new());
+pub(super) fn tell(run: &Run<'_>) -> Vec<String> {
+    let mut counted = Vec::new();
+    let mut checked = Vec::new();
+    let mut empty = None;
     for phase in phases::measured(run.plan) {
         for variant in &run.variants {
-            for one in replies::of_phase(variant.record, &phase.name) {
+            for replies in replies::of_phase(variant.record, &phase.name) {
                 let place = format!(
                     "{}{}{}",
-                    quoted(&one.operation),
+                    quoted(&replies.operation),
                     run.in_phase(&phase.name),
                     run.with(&[variant.label])
                 );
-                empty.extend(
-                    hidden_nils(run, *variant, phase, &one).map(|share| (share, place.clone())),
-                );
-                counted.extend(one.are_examined().then_some((one, place, phase, *variant)));
-            }
-        }
-    }
-    let failed = |one: &Replies| {
-        one.passed
-            .map(|passed| passed.all.saturating_sub(passed.some))
-    };
-    for (one, place, ..) in counted
-        .iter()
-        .filter(|(one, ..)| one.passed.is_none())
-        .take(TOLD_MAX)
-    {
-        draft.say(format!("{place} got {}.", replies::values(one)));
-    }
-    if let Some((one, _, phase, variant)) = counted.iter().max_by_key(|(one, ..)| failed(one)) {
-        match failed(one) {
-            Some(0) => draft.say("All checks passed.".to_owned()),
-            Some(_) => {
-                let subject = run.subject(phase, PhaseMeasure::FailedChecks);
-                if let Some(count) = variant.value(subject.selector)
-                    && !draft.cites(|metric| Some(metric) == subject.metric)
-                {
-                    draft.cite(run, &subject);
-                    draft.say(format!(
-                        "The {}{} was {}{}.",
-                        subject.title(),
-                        run.with(&[variant.label]),
-                        subject.format(count),
-                        run.each()
-                    ));
+                if let Some(passed) = replies.passed {
+                    checked.push(passed.some == passed.all);
+                } else if replies.are_examined() {
+                    counted.push(format!("{place} got {}.", replies::values(&replies)));
+                } else if let Some(share) = hidden_nils(run, *variant, phase, &replies) {
+                    let all = if share < 1.0 { "Nearly all" } else { "All" };
+                    empty.get_or_insert(format!("{all} replies to {place} were nil, so its figures are those of a command that finds or does nothing. If that is intended, give it `count_replies: true`."));
                 }
             }
-            None => {}
         }
     }
-    if let Some((share, place)) = empty.first() {
-        draft.say(format!("{} replies to {place} were nil, so its figures are those of a command that finds or does nothing. If that is intended, \
-            give it `count_replies: true`.", if *share < 1.0 { "Nearly all" } else { "All" }));
-    }
-    tell_aborts(run, draft);
+    counted.truncate(TOLD_MAX);
+    let passed =
+        (!checked.is_empty() && !checked.contains(&false)).then(|| "All checks passed.".to_owned());
+    let aborts = aborts(run).and_then(|ratio| single::values(run, &[ratio]));
+    counted
+        .into_iter()
+        .chain(passed)
+        .chain(empty)
+        .chain(aborts)
+        .collect()
 }
 
 /// The share of passed checks says less than how many have failed.
-pub(super) fn of_checks(
-    run: &Run<'_>,
-    alike: &[Measured<'_>],
-    draft: &mut Draft,
-) -> Option<String> {
+pub(super) fn of_checks(run: &Run<'_>, alike: &[Measured<'_>]) -> Option<String> {
     let [
         (
             Subject {
@@ -98,30 +71,27 @@ pub(super) fn of_checks(
         return None;
     };
     let subject = Subject::new(run.plan, scope.metric(PhaseMeasure::FailedChecks));
-    let failed = run.affected(|variant| variant.value(subject.selector).unwrap_or(0.0));
-    let text = format!(
-        "{} ({})",
-        subject.format(failed.first()?.value),
+    let failed = run.variants[0]
+        .value(subject.selector)
+        .filter(|failed| *failed > 0.0)?;
+    Some(format!(
+        "the {} was {} ({})",
+        subject.title(),
+        subject.format(failed),
         format::percent(1.0 - passed)
-    );
-    draft.cite_as(subject.series(), &failed, |_| text.clone());
-    Some(format!("the {} was {text}", subject.title()))
+    ))
 }
 
-/// An aborted transaction is no error, so nothing else in the answer shows it.
-fn tell_aborts(run: &Run<'_>, draft: &mut Draft) {
+/// The abort ratio, unless it is 0 or asked for. An aborted transaction is no error, so nothing else in the answer shows it.
+pub(super) fn aborts<'a>(run: &Run<'a>) -> Option<Subject<'a>> {
     let mut ratios = phases::metrics(run.recording, PhaseMeasure::AbortRatio).into_iter();
     let aborted = ratios.find(|ratio| {
         run.variants
             .iter()
             .any(|variant| variant.value(*ratio) > Some(0.0))
-    });
-    if let Some(ratio) = aborted
-        && !draft.cites(|metric| metric.definition().topic == Topic::Transactions)
-    {
-        let sentence = ranking::values(run, &Subject::new(run.plan, ratio), draft);
-        draft.say(sentence);
-    }
+    })?;
+    (!run.asks_for(|metric| metric.definition().topic == Topic::Transactions))
+        .then(|| Subject::new(run.plan, aborted))
 }
 
 /// The share of nil among the replies, if it is nearly all, and neither expected nor plain from the hit ratio.
@@ -144,10 +114,8 @@ fn hidden_nils(
         .filter_map(|one| Some(*one.operations_by_kind.get(&operation.name)? as f64))
         .sum();
     let hit_ratio = variant.value(scope.metric(PhaseMeasure::HitRatio));
-    let is_known = replies.are_examined()
-        || operation.effect.may_miss()
-            && (operation.follow.is_some()
-                || hit_ratio.is_some_and(|ratio| ratio <= 1.0 - NEARLY_ALL));
+    let is_known = operation.effect.may_miss()
+        && (operation.follow.is_some() || hit_ratio.is_some_and(|ratio| ratio <= 1.0 - NEARLY_ALL));
     Some(replies.nil as f64 / all)
         .filter(|share| *share >= NEARLY_ALL && all >= REPLIES_MIN && !is_known)
 }

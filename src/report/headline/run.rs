@@ -1,19 +1,20 @@
 //! The variants of a recording that an answer can speak of, and the findings about them.
 
+use super::model::Series;
 use super::subject::Subject;
 use super::words::{list, quoted};
-use crate::figures::{LoadFigures, VariantFigures};
-use crate::lost_writes::ReadBackFigures;
 use cachebench_model::plan::Experiment;
-use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Phase, Plan};
-use cachebench_model::recording::metric::{Scope, Selector};
-use cachebench_model::recording::pauses::single_pause_s;
+use cachebench_model::recording::estimates::format_estimate;
+use cachebench_model::recording::metric::{Scope, Selector, phase_names};
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
+use cachebench_support::lists::distinct;
 use cachebench_verdicts::difference::chance;
 use cachebench_verdicts::findings::select::Answer;
 use cachebench_verdicts::findings::topic::{Topic, searches};
-use cachebench_verdicts::findings::{Basis, Conclusion, Finding, Value, ranking};
+use cachebench_verdicts::findings::{Basis, Conclusion, Finding, Value, outage, ranking};
+use cachebench_verdicts::problems::{Problem, diagnose};
 
 pub(super) struct Run<'a> {
     pub(super) recording: &'a Recording,
@@ -24,6 +25,8 @@ pub(super) struct Run<'a> {
     pub(super) topic: Topic,
     /// Those that were selected as the answer.
     pub(super) findings: &'a [Finding],
+    /// The worst comes first.
+    pub(super) problems: Vec<Problem<'a>>,
     /// The variants that have sent requests.
     pub(super) variants: Vec<Variant<'a>>,
     /// Whether the workload has several variants, also if only one of them has run.
@@ -37,7 +40,6 @@ pub(super) struct Variant<'a> {
     /// What a sentence calls it. Records and warnings know it by the label of its `record`.
     pub(super) label: &'a str,
     pub(super) record: &'a VariantRecord,
-    pub(super) figures: &'a VariantFigures,
 }
 
 #[derive(Clone, Copy)]
@@ -48,19 +50,13 @@ pub(super) struct Entry<'a> {
 
 impl<'a> Run<'a> {
     /// The `labels` are those of [`labels_of`].
-    pub(super) fn new(
-        recording: &'a Recording,
-        figures: &'a [VariantFigures],
-        labels: &'a [String],
-        answer: &'a Answer,
-    ) -> Self {
-        let all = recording.variants.iter().zip(figures).enumerate();
-        let measured = all.filter(|(_, (_, figures))| !figures.phases.is_empty());
-        let variants = measured.map(|(index, (record, figures))| Variant {
+    pub(super) fn new(recording: &'a Recording, labels: &'a [String], answer: &'a Answer) -> Self {
+        let all = recording.variants.iter().enumerate();
+        let measured = all.filter(|(_, record)| !phase_names(&record.repetitions).is_empty());
+        let variants = measured.map(|(index, record)| Variant {
             index,
             label: &labels[index],
             record,
-            figures,
         });
         Self {
             recording,
@@ -69,6 +65,7 @@ impl<'a> Run<'a> {
             basis: Basis::of(recording),
             topic: answer.topic,
             findings: &answer.findings,
+            problems: diagnose(recording),
             variants: variants.collect(),
             is_compared: recording.variants.len() > 1,
         }
@@ -76,9 +73,54 @@ impl<'a> Run<'a> {
 
     /// The finding that answers the question, also if a doubt about the steady state comes before it.
     pub(super) fn deciding(&self) -> Option<&'a Finding> {
+        let mut findings = self.findings.iter();
+        findings.find(|finding| !matches!(finding.conclusion, Conclusion::NotSteady { .. }))
+    }
+
+    /// The metric that answers the question.
+    pub(super) fn deciding_metric(&self) -> Option<AnyMetric> {
+        self.findings.first()?.about
+    }
+
+    /// The phases that the findings are about, that of the first finding first.
+    pub(super) fn asked_phases(&self) -> Vec<&'a Phase> {
+        if self.is_about(Topic::Outage) {
+            return outage::eventful(self.recording);
+        }
+        let indices = distinct(
+            self.findings
+                .iter()
+                .filter_map(|finding| finding.about?.phase()),
+        );
+        indices
+            .into_iter()
+            .filter_map(|index| self.plan.phases.get(index))
+            .collect()
+    }
+
+    /// Whether a finding is about a metric that `is_wanted`.
+    pub(super) fn asks_for(&self, is_wanted: impl Fn(AnyMetric) -> bool) -> bool {
         self.findings
             .iter()
-            .find(|finding| !matches!(finding.conclusion, Conclusion::NotSteady { .. }))
+            .filter_map(|finding| finding.about)
+            .any(is_wanted)
+    }
+
+    /// The column of a metric in the first table.
+    pub(super) fn series(&self, subject: &Subject<'_>) -> Series {
+        let selector = subject.selector;
+        let values = self.variants.iter().filter_map(|variant| {
+            let text = format_estimate(
+                selector.definition().unit,
+                variant.value(selector)?,
+                selector.error(variant.record),
+            );
+            Some((variant.index, text))
+        });
+        Series {
+            values: values.collect(),
+            ..subject.head()
+        }
     }
 
     /// The smallest sizes or shortest TTLs that meet the objectives, if the question is about them.
@@ -206,30 +248,21 @@ impl<'a> Run<'a> {
 
     /// What follows the count of the first of the `affected` variants, such as ` with a, and fewer with b and c`.
     pub(super) fn with_worst(&self, affected: &[Entry<'_>]) -> String {
-        let (worst, others) =
-            affected.split_at(affected.partition_point(|entry| entry.value >= affected[0].value));
-        let each = if worst.len() > 1 { " each" } else { "" };
-        if others.is_empty() {
-            return format!("{}{each}", self.with_all(worst));
+        match affected.split_at(affected.partition_point(|entry| entry.value >= affected[0].value))
+        {
+            (worst, []) => self.with_all(worst),
+            (worst, others) => format!(
+                "{}, and fewer{}",
+                self.with_all(worst),
+                self.with_all(others)
+            ),
         }
-        format!(
-            "{}{each}, and fewer{}",
-            self.with_all(worst),
-            self.with_all(others)
-        )
     }
 
-    /// Returns the words that mark a count as the mean of the repetitions, if there are several.
-    pub(super) fn each(&self) -> &'static str {
-        if self
-            .variants
+    pub(super) fn is_repeated(&self) -> bool {
+        self.variants
             .iter()
             .any(|variant| variant.record.repetitions.len() > 1)
-        {
-            " per repetition"
-        } else {
-            ""
-        }
     }
 }
 
@@ -273,29 +306,9 @@ impl<'a> Variant<'a> {
         self.value(Scope::ALL.metric(measure)).unwrap_or(0.0)
     }
 
-    /// Returns a count over all phases and repetitions.
-    pub(super) fn sum(self, measure: PhaseMeasure) -> f64 {
-        (self.total(measure) * self.record.repetitions.len() as f64).round()
-    }
-
     /// The number of keys that the server has evicted, if it is known.
     pub(super) fn evicted(self) -> Option<f64> {
         self.value(Selector::Run(RunMeasure::EvictedKeys))
-    }
-
-    /// What was found when the acknowledged writes were read back.
-    pub(super) fn read_back(self) -> Option<&'a ReadBackFigures> {
-        self.figures.read_back.as_ref()
-    }
-
-    pub(super) fn phase(self, name: &str) -> Option<&'a LoadFigures> {
-        self.figures.phases.iter().find(|phase| phase.name == name)
-    }
-
-    /// Whether a phase had one pause, and every request was answered. A pause at its end makes it longer, and so lowers its throughput.
-    pub(super) fn has_only_paused(self, phase: &str) -> bool {
-        let unanswered = self.value(Scope::phase(phase).metric(PhaseMeasure::Unanswered));
-        unanswered == Some(0.0) && single_pause_s(self.record, phase).is_some()
     }
 
     pub(super) fn refused(self) -> f64 {

@@ -1,30 +1,29 @@
 //! Says when a result comes from how the workload is set up, and not from the cache.
 
-use super::draft::Draft;
 use super::run::{Run, Variant};
-use super::subject::Subject;
+use super::speed;
 use cachebench_model::plan::Dimension;
+use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::metric::PhaseMeasure::{HitRatio, Hits, Misses};
-use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{
-    Effect, FollowUp, FollowUpCondition, KeyDistribution, Load, Operation, Phase, PhaseEnd,
+    Effect, FollowUp, FollowUpCondition, KeyDistribution, Load, Phase, PhaseEnd,
 };
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::warning::Kind;
-use cachebench_verdicts::findings::ranking::{room, tells_apart, varies};
+use cachebench_verdicts::findings::ranking::varies;
 use cachebench_verdicts::findings::topic::{Topic, has_evicted};
 use cachebench_verdicts::findings::{Basis, sizes};
 
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
 const SHARE_MIN: f64 = 0.01;
 
-pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+pub(super) fn tell(run: &Run<'_>) -> Vec<String> {
     if !matches!(
         run.topic,
         Topic::HitRatio | Topic::Survival | Topic::Speed | Topic::Memory
     ) || !run.is_complete()
     {
-        return;
+        return Vec::new();
     }
     // A node that fails or is replaced takes its count of evictions with it.
     let has_kept_all =
@@ -32,43 +31,22 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let had_room = run.plan.events.is_empty() && run.variants.iter().all(has_kept_all);
     let tests_eviction = varies(run.recording, |name| name.starts_with("maxmemory"))
         || run.experiment.varies(Dimension::CAPACITY);
-    let mut cited = draft
-        .headline
-        .series
-        .iter()
-        .filter(|series| !series.is_extra);
-    let cause = cited.find_map(|series| match series.metric? {
-        AnyMetric::Phase(index, _, HitRatio | Hits | Misses) => {
+    let asked = run.findings.iter().filter_map(|finding| finding.about);
+    let mut metrics = asked.chain(speed::misses(run).and_then(|hits| hits.metric));
+    let cause = metrics.find_map(|metric| match metric {
+        // The answer of `simulate --objective` already says whether the cache was warm.
+        AnyMetric::Phase(index, _, HitRatio | Hits | Misses)
+            if !sizes::is_search(run.recording) =>
+        {
             cause_of_misses(run, index, had_room && !tests_eviction)
         }
         _ => None,
     });
-    if had_room {
-        cite_unlimited_memory(run, draft);
-    }
-    // The answer of `simulate --objective` already says whether the cache was warm.
-    if !sizes::is_search(run.recording) {
-        draft.say(cause);
-    }
-    if had_room && tests_eviction && (run.chosen().is_none() || run.basis == Basis::Measured) {
-        draft.say("No variant evicted a key, so this run does not test eviction.".to_owned());
-    }
-}
-
-/// Without a limit, the memory that the keys took is a result. That of an external server includes other applications' keys.
-fn cite_unlimited_memory(run: &Run<'_>, draft: &mut Draft) {
-    let peak = Subject::of_run(run.plan, RunMeasure::UsedMemory);
-    let is_unlimited = |variant: &Variant<'_>| {
-        room(variant.record) == u64::MAX && !run.experiment.plan(variant.index).target.is_external()
-    };
-    let is_result = run.topic != Topic::Memory
-        && run.plan.answer.is_empty()
-        && run.plan.operations().any(Operation::may_change_data)
-        && run.variants.iter().all(is_unlimited)
-        && (!run.is_compared || tells_apart(run.recording, peak.selector));
-    if is_result {
-        draft.cite(run, &peak);
-    }
+    let is_untested =
+        had_room && tests_eviction && (run.chosen().is_none() || run.basis == Basis::Measured);
+    let untested = is_untested
+        .then(|| "No variant evicted a key, so this run does not test eviction.".to_owned());
+    cause.into_iter().chain(untested).collect()
 }
 
 fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String> {

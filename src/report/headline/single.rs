@@ -1,20 +1,20 @@
-//! Words the values of a workload that compares nothing.
+//! Words values without ranking variants: those of a workload that compares nothing, and those of its key spaces.
 
-use super::draft::Draft;
 use super::run::Run;
 use super::subject::Subject;
 use super::words::{capitalized, join, list};
 use super::{ranking, replies, speed};
 use cachebench_model::plan::Better;
-use cachebench_model::plan::metric::RunMeasure;
-use cachebench_model::recording::metric::Selector;
-use cachebench_verdicts::findings::Conclusion;
 use cachebench_verdicts::findings::topic::Topic;
+use cachebench_verdicts::findings::{Basis, Conclusion};
+
+/// The table has this many key spaces with the lowest hit ratios.
+const LOWEST_MAX: usize = 3;
 
 pub(super) type Measured<'a> = (Subject<'a>, f64);
 
 /// A question can have several parts, so one sentence has all metrics, unless one of them needs a whole sentence.
-pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+pub(super) fn tell(run: &Run<'_>) -> Vec<String> {
     let findings = run
         .findings
         .iter()
@@ -22,42 +22,79 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let measured = findings
         .filter_map(|finding| Some((run.subject_of(finding)?, finding.values.first()?.value)));
     let mut measured: Vec<Measured<'_>> = measured.collect();
-    let is_told = |subject: &Subject<'_>| match subject.selector {
-        Selector::Run(measure) => matches!(measure, RunMeasure::EvictionAge(_)),
-        Selector::Requests(..) => run.is_about(Topic::Speed) && speed::is_usual(subject),
-    };
-    measured.retain(|(subject, _)| !is_told(subject));
+    measured.retain(|(subject, _)| {
+        !(subject.is_eviction_age() || run.is_about(Topic::Speed) && speed::is_usual(subject))
+    });
     let groups: Vec<_> = measured.chunk_by(|a, b| a.0.noun == b.0.noun).collect();
     let mut clauses: Vec<_> = groups
         .iter()
-        .map(|alike| replies::of_checks(run, alike, draft).unwrap_or_else(|| clause(alike)))
+        .map(|alike| replies::of_checks(run, alike).unwrap_or_else(|| clause(alike)))
         .collect();
     if run.is_about(Topic::Speed) {
-        clauses.splice(..0, speed::clause(run, draft));
+        clauses.splice(..0, speed::clause(run));
     } else if run.is_about(Topic::HitRatio) {
-        clauses.extend(speed::clause_beside(run, draft));
+        clauses.extend(speed::clause_beside(run));
     }
     match &clauses[..] {
         [others @ .., last] if !others.is_empty() && groups.len() == measured.len() => {
-            draft.say(capitalized(&format!("{}, and {last}.", others.join(", "))));
+            vec![capitalized(&format!("{}, and {last}.", others.join(", ")))]
         }
         _ => clauses
             .iter()
-            .for_each(|clause| draft.say(capitalized(clause) + ".")),
+            .map(|clause| capitalized(clause) + ".")
+            .collect(),
     }
 }
 
-/// Cites further metrics that measure the same thing, and gives their values.
-pub(super) fn sentence(
-    run: &Run<'_>,
-    subjects: &[Subject<'_>],
-    draft: &mut Draft,
-) -> Option<String> {
+/// Gives the values of further metrics that measure the same thing. Of several variants, it gives those of the first metric.
+pub(super) fn values(run: &Run<'_>, subjects: &[Subject<'_>]) -> Option<String> {
+    let first = subjects.first()?;
+    if run.is_compared {
+        return Some(ranking::plain(run, first, &run.contenders(first)) + ".");
+    }
     let measured = subjects
         .iter()
-        .filter_map(|subject| Some((subject.clone(), draft.cite(run, subject).first()?.value)));
+        .filter_map(|subject| Some((subject.clone(), run.variants[0].value(subject.selector)?)));
     let measured: Vec<_> = measured.collect();
     (!measured.is_empty()).then(|| capitalized(&clause(&measured)) + ".")
+}
+
+/// The hit ratio of each key space in the deciding phase with its best value, the lowest first. Empty unless there are several.
+fn spaces<'a>(run: &Run<'a>) -> Vec<Measured<'a>> {
+    let phase = run.asked_phases().first().map_or("", |phase| &phase.name);
+    let spaces = run.plan.keys.spaces.iter().filter_map(|space| {
+        let subject = Subject::of_space(run.plan, phase, &space.name);
+        let best = run.contenders(&subject).first()?.value;
+        Some((subject, best))
+    });
+    let mut spaces: Vec<_> = spaces.collect();
+    spaces.sort_by(|a, b| a.1.total_cmp(&b.1));
+    if spaces.len() > 1 { spaces } else { Vec::new() }
+}
+
+/// The key spaces with the lowest hit ratios, and that with the highest. A steady state has its own table of all.
+pub(super) fn telling_spaces<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
+    let spaces = spaces(run);
+    let telling = spaces.iter().take(LOWEST_MAX).chain(spaces.last());
+    telling
+        .filter(|_| run.basis != Basis::Steady)
+        .map(|(subject, _)| subject.clone())
+        .collect()
+}
+
+/// Names the key spaces with the lowest and the highest hit ratio.
+pub(super) fn by_space(run: &Run<'_>) -> Option<String> {
+    let [lowest, .., highest] = &spaces(run)[..] else {
+        return None;
+    };
+    let [low, high] = [lowest, highest].map(|(subject, best)| subject.format(*best));
+    let [loser, winner] = [lowest, highest].map(|(subject, _)| subject.part_after("for"));
+    let at_best = if run.is_compared { "at best " } else { "" };
+    Some(if low == high {
+        format!("the hit ratio was {at_best}{low} in each key space")
+    } else {
+        format!("the hit ratio was lowest{loser} ({at_best}{low}), and highest{winner} ({high})")
+    })
 }
 
 /// Gives the values of one metric in several phases, key spaces or groups of keys. The worst comes first.

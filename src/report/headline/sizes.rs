@@ -1,8 +1,5 @@
 //! Words the smallest size or the shortest TTL that meets the objectives, and which variants meet them.
 
-use std::collections::BTreeSet;
-
-use super::draft::Draft;
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{list, quoted};
@@ -15,10 +12,11 @@ use cachebench_model::recording::size_search::{
     AS_WRITTEN, COLD, STEADY, TTL_OBSTACLE, TTLS, UNSTEADY, WARM_UP,
 };
 use cachebench_model::stats::format;
+use cachebench_support::lists::distinct;
 use cachebench_verdicts::findings::objectives::{self, Objective};
 use cachebench_verdicts::findings::ranking::room;
 use cachebench_verdicts::findings::topic::Topic;
-use cachebench_verdicts::findings::{Basis, sizes};
+use cachebench_verdicts::findings::{Basis, Conclusion, sizes};
 use cachebench_workload::simulated_policy::BELADY;
 
 pub(super) fn tell(
@@ -26,58 +24,66 @@ pub(super) fn tell(
     subject: &Subject<'_>,
     cells: &[usize],
     are_given: bool,
-    draft: &mut Draft,
-) {
+) -> Vec<String> {
     let goals = sizes::goals(run.recording);
     let goal = goal(run, &goals);
     let chosen: Vec<_> = cells.iter().filter_map(|cell| run.variant(*cell)).collect();
-    match chosen[..] {
-        [] => {
-            let open = too_short(run, &goals, &goal);
-            draft.say(open.unwrap_or_else(|| none(run, subject, &goal, are_given)));
-        }
-        [only] if run.basis == Basis::Measured => {
-            draft
-                .headline
-                .chosen
-                .push((only.index, only.label.to_owned()));
-            draft.say(format!(
-                "For {goal} you need {}.",
-                label_with_limit(run, only)
-            ));
-        }
-        _ => tell_needs(run, &goal, &chosen, draft),
-    }
-    if are_given && !chosen.is_empty() {
-        draft.say("Only the given sizes were tried, so less may be enough.".to_owned());
-    }
-    match warm_up(run) {
-        Some(STEADY) => {
-            draft.say("The cache was warmed up until its hit ratio was steady.".to_owned())
-        }
-        Some(UNSTEADY) => draft.say(
-            "The cache needs more than the longest warm-up, so the cold start affects this result."
-                .to_owned(),
+    let mut told = match chosen[..] {
+        [] => vec![
+            too_short(run, &goals, &goal).unwrap_or_else(|| none(run, subject, &goal, are_given)),
+        ],
+        [only] if run.basis == Basis::Measured => vec![format!(
+            "For {goal} you need {}.",
+            label_with_limit(run, only)
+        )],
+        _ => needs(run, &goal, &chosen),
+    };
+    let less = (are_given && !chosen.is_empty())
+        .then_some("Only the given sizes were tried, so less may be enough.");
+    let start = match warm_up(run) {
+        Some(STEADY) => Some("The cache was warmed up until its hit ratio was steady."),
+        Some(UNSTEADY) => Some(
+            "The cache needs more than the longest warm-up, so the cold start affects this result.",
         ),
-        Some(AS_WRITTEN) => draft.say(
-            "The warm-up could not be lengthened, so the cold start may affect this result."
-                .to_owned(),
-        ),
-        Some(COLD) if chosen.is_empty() && is_cold_trace(run, are_given) => {}
-        Some(COLD) => draft.say(
-            "This includes the cold start: the cache begins empty, so first requests miss."
-                .to_owned(),
-        ),
-        _ => {}
-    }
+        Some(AS_WRITTEN) => {
+            Some("The warm-up could not be lengthened, so the cold start may affect this result.")
+        }
+        Some(COLD) if !chosen.is_empty() || !is_cold_trace(run, are_given) => {
+            Some("This includes the cold start: the cache begins empty, so first requests miss.")
+        }
+        _ => None,
+    };
+    told.extend(less.into_iter().chain(start).map(str::to_owned));
+    told
 }
 
-pub(super) fn tell_ttls(
-    run: &Run<'_>,
-    subject: &Subject<'_>,
-    cells: &[usize],
-    draft: &mut Draft,
-) -> Option<()> {
+/// The smallest sizes that meet the objectives: the place of each variant, and what plots call its size.
+pub(super) fn marked(run: &Run<'_>) -> Vec<(usize, String)> {
+    let Some(Conclusion::SmallestSize { cells, .. }) =
+        run.deciding().map(|finding| &finding.conclusion)
+    else {
+        return Vec::new();
+    };
+    let chosen: Vec<_> = cells.iter().filter_map(|cell| run.variant(*cell)).collect();
+    let in_all = if masters(run, &chosen) > 1 {
+        " in all"
+    } else {
+        ""
+    };
+    let text = |variant: &Variant<'_>| {
+        if run.basis == Basis::Measured {
+            variant.label.to_owned()
+        } else {
+            groups::size(*variant) + in_all
+        }
+    };
+    chosen
+        .iter()
+        .map(|variant| (variant.index, text(variant)))
+        .collect()
+}
+
+pub(super) fn tell_ttls(run: &Run<'_>, subject: &Subject<'_>, cells: &[usize]) -> Option<String> {
     let name = sizes::noted(run.recording, TTLS)?;
     let cache = |index: usize| {
         run.experiment
@@ -99,31 +105,31 @@ pub(super) fn tell_ttls(
     let goal = goal(run, &sizes::goals(run.recording));
     if let Some(obstacle) = sizes::noted(run.recording, TTL_OBSTACLE) {
         let best = subject.format(run.contenders(subject).first()?.value);
-        draft.say(format!(
+        return Some(format!(
             "No TTL{keys} gives {goal}: the best {} is {best}. {obstacle}",
             subject.title()
         ));
-        return Some(());
     }
     let ttls: Vec<_> = cells.iter().map(ttl).collect();
-    draft.say(format!(
-        "For {goal} you need a TTL{keys} of {}.",
-        ttls.join(", or ")
-    ));
-    let mut others: BTreeSet<_> = (0..run.variants.len()).map(cache).collect();
+    let mut told = format!("For {goal} you need a TTL{keys} of {}.", ttls.join(", or "));
+    let mut others = distinct((0..run.variants.len()).map(cache));
     others.retain(|other| cells.iter().all(|cell| cache(*cell) != *other));
-    let others: Vec<_> = others.into_iter().collect();
-    draft.say((!others.is_empty()).then(|| format!("No TTL is enough with {}.", list(&others))));
-    Some(())
+    if !others.is_empty() {
+        told += &format!(" No TTL is enough with {}.", list(&others));
+    }
+    Some(told)
 }
 
-pub(super) fn tell_met_only_with(run: &Run<'_>, met: &[usize], draft: &mut Draft) {
+pub(super) fn tell_met_only_with(run: &Run<'_>, met: &[usize]) -> String {
     let labels: Vec<_> = met
         .iter()
         .filter_map(|index| Some(run.variant(*index)?.label))
         .collect();
-    let goal = goal(run, &objectives::shared(run.experiment));
-    draft.say(format!("You get {goal} only{}.", run.with(&labels)));
+    format!(
+        "You get {} only{}.",
+        goal(run, &objectives::shared(run.experiment)),
+        run.with(&labels)
+    )
 }
 
 /// memcached rounds a limit up to its pages.
@@ -223,41 +229,45 @@ fn too_short(run: &Run<'_>, goals: &[Objective<'_>], goal: &str) -> Option<Strin
     })
 }
 
-/// Names the smallest simulated size of each policy.
-fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Draft) {
+/// The number of masters among which a search has divided each of the `chosen` sizes.
+fn masters(run: &Run<'_>, chosen: &[Variant<'_>]) -> u64 {
     let masters_of = |variant: &Variant<'_>| match variant.record.repetitions.first() {
         Some(repetition) if repetition.maxmemory_bytes > 0 && sizes::is_search(run.recording) => {
             run.experiment.plan(variant.index).masters()
         }
         _ => 1,
     };
-    let masters = chosen
+    chosen
         .iter()
         .map(masters_of)
         .reduce(|all, own| if all == own { all } else { 1 })
-        .unwrap_or(1);
-    let mut needs = Vec::new();
-    for &variant in chosen {
-        let (size, total) = (room(variant.record), groups::size(variant));
-        let (shown, marked) = if masters > 1 {
-            (
-                needed_sizes::per_master(size, masters),
-                format!("{total} in all"),
-            )
+        .unwrap_or(1)
+}
+
+/// Names the smallest simulated size of each policy.
+fn needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>]) -> Vec<String> {
+    let masters = masters(run, chosen);
+    let need = |variant: &Variant<'_>| {
+        let size = room(variant.record);
+        let shown = if masters > 1 {
+            needed_sizes::per_master(size, masters)
         } else {
-            (total.clone(), total)
+            groups::size(*variant)
         };
-        draft.headline.chosen.push((variant.index, marked));
-        needs.push((size, needed_sizes::with(&shown, &name(variant))));
-    }
-    draft.say(needed_sizes::sentence(goal, needs, masters));
-    let mut others: Vec<_> = run.variants.iter().copied().map(name).collect();
+        (size, needed_sizes::with(&shown, &name(*variant)))
+    };
+    let mut told = vec![needed_sizes::sentence(
+        goal,
+        chosen.iter().map(need).collect(),
+        masters,
+    )];
+    let mut others = distinct(run.variants.iter().copied().map(name));
     others.retain(|other| other != BELADY && chosen.iter().all(|variant| name(*variant) != *other));
     others.sort();
-    others.dedup();
     if !others.is_empty() {
-        draft.say(format!("No size was found for {}.", list(&others)));
+        told.push(format!("No size was found for {}.", list(&others)));
     }
+    told
 }
 
 /// The policy of a variant, and what else sets it apart besides its size.

@@ -118,7 +118,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the head of this metric in a table.
-    pub(super) fn series(&self) -> Series {
+    pub(super) fn head(&self) -> Series {
         let name = match self.selector {
             _ if self.label.is_some() => self.title(),
             Selector::Requests(_, PhaseMeasure::LatencyPercentile(at)) => format!("p{at}"),
@@ -149,6 +149,10 @@ impl<'a> Subject<'a> {
 
     pub(crate) fn format(&self, value: f64) -> String {
         self.selector.definition().unit.format(value)
+    }
+
+    pub(super) fn is_eviction_age(&self) -> bool {
+        matches!(self.selector, Selector::Run(RunMeasure::EvictionAge(_)))
     }
 
     pub(crate) fn is_speed(&self) -> bool {

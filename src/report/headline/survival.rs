@@ -1,15 +1,13 @@
 //! Explains which keys are left at the end.
 
-use super::draft::Draft;
 use super::run::{Run, Variant};
 use super::subject::Subject;
-use super::{ranking, single};
 use crate::sampled_lru::{differs_from_lru, directive};
 use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::RunMeasure;
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::{Family, PolicyKind};
-use cachebench_verdicts::findings::topic::survival_groups;
+use cachebench_verdicts::findings::topic::{Topic, survival_groups};
 
 /// Returns the survival rates that were measured, in the order of the workload.
 pub(super) fn groups<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
@@ -17,19 +15,18 @@ pub(super) fn groups<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
     groups.map(|group| Subject::new(run.plan, group)).collect()
 }
 
-pub(super) fn explain(run: &Run<'_>, draft: &mut Draft) {
-    if !run.is_compared {
-        return draft.say(evicted_nothing(run));
+pub(super) fn explain(run: &Run<'_>) -> Option<String> {
+    if !run.is_about(Topic::Survival) {
+        return None;
+    } else if !run.is_compared {
+        return evicted_nothing(run);
     }
-    let deciding = run.deciding().and_then(|finding| run.subject_of(finding));
-    draft.say(deciding.and_then(|group| like_chance(run, &group)));
-    if run.experiment.varies(Dimension::TARGET) {
-        draft.say(
-            run.variants
-                .iter()
-                .find_map(|variant| of_memcached(run, *variant)),
-        );
-    }
+    let mut on_other_servers = run
+        .variants
+        .iter()
+        .filter(|_| run.experiment.varies(Dimension::TARGET));
+    like_chance(run, &run.subject_of(run.deciding()?)?)
+        .or_else(|| on_other_servers.find_map(|variant| of_memcached(run, *variant)))
 }
 
 /// Explains why sampled LRU keeps a group about as well as random eviction, if its deviations from exact LRU can account for that.
@@ -82,22 +79,4 @@ fn evicted_nothing(run: &Run<'_>) -> Option<String> {
         .all(|one| one.is_flood_without_evictions(run.plan));
     (had_room && !repetitions.is_empty())
         .then(|| "The flood evicted nothing, so this run does not test eviction.".to_owned())
-}
-
-/// Gives the survival rates that are below 100%, for an answer about something else.
-pub(super) fn losses(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
-    let groups = groups(run);
-    let has_lost = |group: &&Subject<'_>| {
-        run.variants.iter().any(|variant| {
-            variant
-                .value(group.selector)
-                .is_some_and(|share| share < 1.0)
-        })
-    };
-    let group = groups.iter().find(has_lost)?;
-    if run.is_compared {
-        ranking::values(run, group, draft)
-    } else {
-        single::sentence(run, &groups, draft)
-    }
 }

@@ -1,6 +1,5 @@
 //! Lists and names in sentences.
 
-use cachebench_model::plan::Unit;
 use cachebench_model::stats::format;
 
 /// More items than these make a sentence unreadable. The tables have all.
@@ -27,15 +26,4 @@ pub(crate) fn capitalized(text: &str) -> String {
         }
         _ => text.to_owned(),
     }
-}
-
-/// Formats a count, which may be a mean, with its noun: `1 write`, `3,997 writes`.
-pub(super) fn counted(count: f64, noun: &str) -> String {
-    let plural = if count == 1.0 { "" } else { "s" };
-    format!("{} {noun}{plural}", Unit::Count.format(count))
-}
-
-/// A count, which can be a mean over repetitions.
-pub(super) fn count(count: f64) -> String {
-    Unit::Count.format(count)
 }

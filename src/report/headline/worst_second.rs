@@ -1,7 +1,6 @@
 //! Says when the worst second was, and whether the variant with the fewest misses has the higher peak, since the peak is what
 //! overloads a database.
 
-use super::draft::Draft;
 use super::run::Run;
 use super::subject::Subject;
 use cachebench_model::plan::Dimension;
@@ -16,14 +15,13 @@ use cachebench_verdicts::findings::ranking::{
 /// puts two peaks this many standard deviations apart.
 const DEVIATIONS: f64 = 3.0;
 
-pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
-    let reversed = reversal(run, draft);
-    draft.say(reversed.or_else(|| moment(run, draft)));
+pub(super) fn tell(run: &Run<'_>) -> Option<String> {
+    reversal(run).or_else(|| moment(run))
 }
 
 /// Says when the highest peak of misses came, if the answer is about that.
-fn moment(run: &Run<'_>, draft: &Draft) -> Option<String> {
-    let AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::PeakMisses) = draft.deciding_metric()?
+fn moment(run: &Run<'_>) -> Option<String> {
+    let AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::PeakMisses) = run.deciding_metric()?
     else {
         return None;
     };
@@ -63,8 +61,8 @@ fn moment(run: &Run<'_>, draft: &Draft) -> Option<String> {
     ))
 }
 
-fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
-    let deciding = draft.deciding_metric()?;
+fn reversal(run: &Run<'_>) -> Option<String> {
+    let deciding = run.deciding_metric()?;
     let AnyMetric::Phase(phase, Part::Whole, total) = deciding else {
         return None;
     };
@@ -104,7 +102,6 @@ fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     {
         return None;
     }
-    draft.cite(run, &peak);
     Some(format!(
         "But the worst second had {} {things} with {}, and only {} with {}.",
         peak.format(high),

@@ -1,7 +1,8 @@
 //! Estimates from the first measurements, before there is a verdict. Reusing data and reducing the clients can hide a regression, so
 //! both are done only if these estimates suggest none.
 
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, Verdict, judge};
+use cachebench_verdicts::difference::Difference;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
 
 /// The metrics that vary little enough to show a change after a single start of the servers.
 const STEADY_METRICS: [AbMetric; 3] = [
@@ -16,16 +17,12 @@ fn beyond_tolerance(pairs: &[Samples], rules: &Rules, metrics: &[AbMetric]) -> V
     let mut rules = rules.clone();
     rules.metrics = metrics.to_vec();
     let mut findings = judge(pairs, &rules).candidate;
-    findings.retain(|finding| {
-        finding.values.is_some_and(|[baseline, _]| {
-            (finding.change * baseline).abs() > finding.tolerance.beside(baseline)
-        })
-    });
+    findings.retain(|finding| finding.change.abs() > finding.tolerance.relative);
     findings
 }
 
 pub(super) fn shows_change(pairs: &[Samples], rules: &Rules) -> bool {
-    let is_worse = |finding: &Finding| finding.verdict == Verdict::Worse;
+    let is_worse = |finding: &Finding| finding.verdict == Difference::Worse;
     !beyond_tolerance(pairs, rules, &STEADY_METRICS).is_empty()
         || judge(pairs, rules).candidate.iter().any(is_worse)
 }
@@ -61,7 +58,16 @@ mod tests {
         };
         let mut rules = Rules::default();
         rules.metrics = vec![AbMetric::Throughput];
-        let pairs = |cpu_s| vec![Samples::new(sample(1.0), None, sample(cpu_s)); PAIRS_A_LAUNCH];
+        let pairs = |cpu_s| {
+            vec![
+                Samples {
+                    baseline: sample(1.0),
+                    again: None,
+                    candidate: sample(cpu_s)
+                };
+                PAIRS_A_LAUNCH
+            ]
+        };
         assert_eq!(
             [1.0, 1.1].map(|cpu_s| shows_change(&pairs(cpu_s), &rules)),
             [false, true]

@@ -10,7 +10,7 @@ use super::Timing;
 use super::early_signs::suggests_more_cpu_time;
 use super::passes::ROUNDS;
 use super::timed::AbRun;
-use cachebench_verdicts::gate::ab::Verdict;
+use cachebench_verdicts::difference::Difference;
 
 /// Reducing so few clients would gain little, and lose all concurrency.
 const FEW_CLIENTS: u32 = 4;
@@ -62,7 +62,7 @@ impl AbRun<'_> {
     /// Call this after a launch. If single rounds gave no verdict, ends them, and restarts the test of a saturated server with fewer clients.
     pub(super) fn shorten_slices(&mut self) {
         let is_open = self.cuts_a_queue_short()
-            && self.judgement().overall() == Verdict::CannotTell
+            && self.judgement().overall() == Difference::INCONCLUSIVE
             && !self.has_wrong_reply();
         if !is_open {
             return;

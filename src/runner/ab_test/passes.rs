@@ -13,8 +13,8 @@ use super::{AbProgress, Test, Timing};
 use crate::RunError;
 use cachebench_loadgen::counters::{MeasuredKind, add_operation};
 use cachebench_loadgen::{InterleavedLoad, LoadError, SliceResult, ThreadUsage};
-use cachebench_model::command_table::{Command, Flag};
-use cachebench_model::plan::{Load, PhaseEnd};
+use cachebench_model::command_table::{Command, Flag, Write};
+use cachebench_model::plan::{Load, Operation, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_support::system::steal_time;
 use cachebench_support::words::counted;
@@ -123,6 +123,31 @@ pub(super) fn uses_up_data(load: &Load) -> bool {
             .iter()
             .any(|operation| operation.writes_elements());
     only_trims || operations.any(|operation| operation.blocks())
+}
+
+/// Whether `load` keeps adding elements to collections, which its `record` shows, and nothing removes them.
+pub(super) fn grows_collections(load: &Load, record: Option<&PhaseRecord>) -> bool {
+    let removes = |operation: &Operation| {
+        let write = Command::named(operation.command()).and_then(|command| command.write);
+        matches!(
+            write,
+            Some(
+                Write::Delete
+                    | Write::Remove(_)
+                    | Write::Pop(_)
+                    | Write::Cut(_)
+                    | Write::Trim
+                    | Write::Move
+            )
+        )
+    };
+    let replies = record.map(ReplyMix::from).unwrap_or_default();
+    // A write that only replaces elements answers with 0.
+    let adds = |operation: &Operation| {
+        let [unchanged, all] = replies.empty(&operation.name);
+        operation.writes_elements() && unchanged < all
+    };
+    load.operations.iter().any(adds) && !load.operations.iter().any(removes)
 }
 
 /// The requests of a phase without those that follow a reply, such as refills.

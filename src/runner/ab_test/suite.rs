@@ -16,8 +16,9 @@ use cachebench_model::recording::records::Outcome;
 use cachebench_targets::{self as targets};
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
+use cachebench_verdicts::difference::Difference;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
-use cachebench_verdicts::gate::ab::{LOOKS, Rules, Verdict};
+use cachebench_verdicts::gate::ab::{LOOKS, Rules};
 
 /// The indices of a variant and of one of its phases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,7 +126,7 @@ fn time_within_limit(runs: &mut [AbRun<'_>], by_user: &StopFlag) -> Result<(), R
     let is_out_of_time = matches!(ended, Err(RunError::Interrupted)) && !by_user.is_stopped();
     let has_failed = runs
         .iter()
-        .any(|run| run.has_wrong_reply() || run.judgement().overall() == Verdict::Worse);
+        .any(|run| run.has_wrong_reply() || run.judgement().overall() == Difference::Worse);
     for run in runs
         .iter_mut()
         .filter(|run| !run.test.is_required() && run.wants_more())
@@ -155,7 +156,7 @@ fn time(runs: &mut [AbRun<'_>], is_due: fn(&Test) -> bool) -> Result<(), RunErro
         }
         if runs
             .iter()
-            .any(|run| run.judgement().overall() == Verdict::Worse)
+            .any(|run| run.judgement().overall() == Difference::Worse)
         {
             break;
         }

@@ -140,7 +140,9 @@ impl<'a> AbRun<'a> {
         let is_rare = largest > SHARE_MAX && load.recorded.is_none();
         let scale = if is_rare { SHARE_MAX / largest } else { 1.0 };
         let mut passes = Passes::new(requests(contest.phase), &load, runs, test);
-        if together.len() == 1 && super::passes::uses_up_data(&load) {
+        let changes_data = super::passes::uses_up_data(&load)
+            || super::passes::grows_collections(&load, runs.record(test.variant, test.phase));
+        if together.len() == 1 && changes_data {
             passes.restore_from_the_start();
         }
         Self {
@@ -240,8 +242,8 @@ impl<'a> AbRun<'a> {
         let result = self.result(Outcome::Complete, judge(&[], &self.rules));
         let mut failures = result
             .iter()
-            .flat_map(|result| failures::unexpected_in_contest(result, plan));
-        self.wrong_nils().is_some() || failures.any(|failure| !failure.held())
+            .flat_map(|result| failures::while_timed(result, plan));
+        self.wrong_nils().is_some() || failures.any(|failure| !failure.is_like_baseline())
     }
 
     fn wrong_nils(&self) -> Option<wrong_nils::WrongNils> {
@@ -452,7 +454,11 @@ impl<'a> AbRun<'a> {
                 .with_details(usage.resident_bytes, commands.collect())
         });
         let (baseline, candidate) = (sides.next()?, sides.next_back()?);
-        Some(Samples::new(baseline, sides.next(), candidate))
+        Some(Samples {
+            baseline,
+            again: sides.next(),
+            candidate,
+        })
     }
 
     /// `None` if neither the test nor the whole runs have seen the servers.

@@ -177,6 +177,9 @@ impl Run<'_> {
         let Some(first) = phases.first() else {
             return Ok(());
         };
+        if let Some(accesses) = &mut state.known.accesses {
+            accesses.has_flood_begun |= phases.iter().any(|phase| phase.is_flood);
+        }
         if let Some(applied_writes) = &mut state.known.applied_writes {
             applied_writes.begin_group(index);
         }
@@ -227,11 +230,8 @@ impl Run<'_> {
         if let Some(reads) = reads {
             let phases = (&mut state.repetition, index);
             let told = reads.correct(&mut state.server, phases, (&fields, &self.plan.keys));
-            self.warn(warnings::about_keys(
-                Kind::UnclearReads,
-                &self.label(state.variant),
-                told,
-            ));
+            let label = self.label(state.variant);
+            self.warn(warnings::about_keys(Kind::UnclearReads, &label, told));
         }
         self.note_other_subscribers(state, index);
         end.and(self.hand_in(state))

@@ -37,6 +37,11 @@ pub(crate) fn used_pages(info: &Info) -> Option<u64> {
     Some(bytes.div_ceil(PAGE_BYTES).saturating_sub(unassigned))
 }
 
+/// Returns the memory of a memcached: its pages, with what the chunks leave unused, and its hash table.
+pub(crate) fn memory_bytes(info: &Info) -> Option<u64> {
+    Some(used_pages(info)? * PAGE_BYTES + info.count(&format!("{STATS}hash_bytes")))
+}
+
 /// Returns the free memory, or none if the server is no memcached or does not report its slabs.
 pub(crate) fn free(info: &Info) -> Option<Slabs> {
     let used_pages = used_pages(info)?;

@@ -7,7 +7,7 @@ use crate::key_pattern::of_traces::Patterns;
 use crate::trace::replayed::can_block;
 use cachebench_model::command_table::Write;
 use cachebench_model::command_table::{Command, Flag};
-use cachebench_model::usage::{Sent, Step};
+use cachebench_model::usage::{Effect, Sent, Step};
 use cachebench_traffic::slot;
 
 /// A client may write a longer pipeline in pieces, and get replies between them.
@@ -291,7 +291,7 @@ impl<'a> SentCounter<'a> {
         if one.command.has(Flag::Write) && !is_pop(one.command) {
             self.last_writes[pattern] = Some((one.connection, one.sent_ns));
         }
-        count_removal(sent, one);
+        count_effects(sent, one);
         let idle = &mut connection.since_empty_pop;
         idle.take_if(|patterns| patterns.len() >= IDLE_COMMANDS_MAX);
         idle.iter_mut()
@@ -510,19 +510,42 @@ pub(super) fn is_pop(command: &Command) -> bool {
     command.has(Flag::Blocking) || command.name.contains("pop") || command.name == "lmove"
 }
 
-fn count_removal(sent: &mut Sent, one: &SentCommand<'_>) {
+fn count_effects(sent: &mut Sent, call: &SentCommand<'_>) {
+    let command = call.command;
+    let mut count = |effect, name| *sent.effects.entry((effect, name)).or_default() += 1;
     let is_limit = |word: &Vec<u8>| {
         word.eq_ignore_ascii_case(b"maxlen") || word.eq_ignore_ascii_case(b"minid")
     };
-    let (counts, name) = match one.command.write {
-        Some(Write::Delete | Write::Remove(_)) => (&mut sent.invalidations, one.command.name),
-        Some(Write::Trim | Write::Cut(_)) => (&mut sent.trims, one.command.name),
-        _ if one.command.name == "xadd" && one.words.iter().take(5).any(is_limit) => {
-            (&mut sent.trims, "xadd|maxlen")
-        }
-        _ => return,
+    if command.name == "xadd" && call.words.iter().take(5).any(is_limit) {
+        count(Effect::Trim, "xadd|maxlen");
+    }
+    let is_ttl = |word: &Vec<u8>| {
+        [&b"ex"[..], b"px", b"exat", b"pxat"]
+            .iter()
+            .any(|option| word.eq_ignore_ascii_case(option))
     };
-    *counts.entry(name).or_default() += 1;
+    let sets_field_ttl = match command.name {
+        "hexpire" | "hpexpire" | "hexpireat" | "hpexpireat" => true,
+        "hsetex" | "hgetex" => call.words.iter().take(4).any(is_ttl),
+        _ => false,
+    };
+    if sets_field_ttl {
+        count(Effect::FieldTtl, command.name);
+    }
+    match command.write {
+        Some(Write::Delete | Write::Remove(_)) => count(Effect::Invalidation, command.name),
+        Some(Write::Trim | Write::Cut(_)) => count(Effect::Trim, command.name),
+        Some(Write::Increment | Write::Decrement | Write::Raise(_)) => {
+            count(Effect::Bump, command.name)
+        }
+        _ if command.has(Flag::WholeValue)
+            || command.has(Flag::Elements)
+            || command.name == "hsetex" =>
+        {
+            count(Effect::Write, command.name)
+        }
+        _ => {}
+    }
 }
 
 fn add_use(connection: &mut Connection, pattern: usize, command: &'static Command) {

@@ -6,10 +6,13 @@ use crate::key_pattern::of_traces::Patterns;
 use crate::reactions::{Reactions, Recorded};
 use crate::trace::replayed::Replayed;
 use cachebench_model::command_table::{Flag, Miss};
-use cachebench_model::usage::{Stored, histogram::Histogram};
+use cachebench_model::usage::{Effect, Stored, histogram::Histogram};
 
 /// The time between sending a command and executing it can move a deadline by so much.
 const SAME_DEADLINE_MS: u64 = 2;
+
+/// A longer string is neither the token of a lock nor a version.
+const TOKEN_BYTES_MAX: usize = 64;
 
 /// A key from its creation to its removal.
 #[derive(Debug, Default)]
@@ -26,6 +29,8 @@ struct Life {
     is_value: bool,
     is_read: bool,
     is_read_since_change: bool,
+    /// Whether the key was read or changed after it last got a TTL.
+    is_used_since_ttl: bool,
     rewrites: u64,
     /// The bytes that were stored after the last miss, which are a whole value.
     refill_bytes: Option<u64>,
@@ -199,6 +204,7 @@ impl<'a> StoredCounter<'a> {
         stored.incomplete_hits += u64::from(lacks_field && is_hash);
         if let Some(life) = &mut key.life {
             (life.is_read, life.is_read_since_change) = (true, true);
+            life.is_used_since_ttl = true;
             life.has_lost_ttl |= life.has_just_lost_ttl;
         }
         let is_string = command
@@ -238,6 +244,13 @@ impl<'a> StoredCounter<'a> {
             stored.early_misses += misses - u64::from(readers & own != 0);
         }
         let (command, life) = (replayed.command, key.change(state, self.pops, stored));
+        if life.bytes > 0 && command.has(Flag::WholeValue) && state.length <= TOKEN_BYTES_MAX as u64
+        {
+            *stored
+                .effects
+                .entry((Effect::Bump, command.name))
+                .or_default() += 1;
+        }
         *bytes = *bytes + state.bytes - life.bytes;
         stored.memory_bytes = stored.memory_bytes.max(*bytes);
         stored.has_collections |= state.type_name != "string";
@@ -265,32 +278,12 @@ impl<'a> StoredCounter<'a> {
         }
         life.is_value |= stores_value(replayed);
         life.is_read |= command.name.contains("incr") || command.name.starts_with("decr");
-        let deadline_ms = state
-            .ttl_ms
-            .map(|ttl_ms| (replayed.at_ns / 1_000_000).saturating_add(ttl_ms));
-        let before_ms = std::mem::replace(&mut life.deadline_ms, deadline_ms);
-        life.has_just_lost_ttl =
-            deadline_ms.is_none() && (before_ms.is_some() || life.has_just_lost_ttl);
-        let is_kept = before_ms
-            .zip(deadline_ms)
-            .is_some_and(|(a, b)| a.abs_diff(b) <= SAME_DEADLINE_MS);
-        let is_set = command.in_ms.is_some()
-            || command.date.is_some()
-            || command.has(Flag::WholeValue)
-            || command
-                .ttl_option
-                .is_some_and(|at| replayed.words.len() > at);
-        let keeps = replayed
-            .words
-            .last()
-            .is_some_and(|word| word.eq_ignore_ascii_case(b"keepttl"));
-        let replaces =
-            command.has(Flag::WholeValue) && !keeps && !command.is_conditional(replayed.words);
-        self.names[key.name].has_known_ttl |= replaces || self.has_flushed || deadline_ms.is_some();
-        if let Some(ttl_ms) = state.ttl_ms.filter(|_| !is_kept || is_set && !keeps) {
-            stored.ttls_ms.add(ttl_ms);
-            stored.has_computed_ttls |= command.date.is_some() || !ttl_ms.is_multiple_of(100);
-        }
+        life.set_ttl(replayed, state, stored);
+        let replaces = command.has(Flag::WholeValue)
+            && !keeps_ttl(replayed)
+            && !command.is_conditional(replayed.words);
+        self.names[key.name].has_known_ttl |=
+            replaces || self.has_flushed || state.ttl_ms.is_some();
     }
 
     fn end(&mut self, number: usize, is_deleted: bool) {
@@ -343,6 +336,51 @@ impl<'a> StoredCounter<'a> {
             }
         }
     }
+}
+
+impl Life {
+    /// Notes what a write has done to the TTL.
+    fn set_ttl(&mut self, replayed: &Replayed<'_>, state: KeyState, stored: &mut Stored) {
+        let command = replayed.command;
+        let deadline_ms = state
+            .ttl_ms
+            .map(|ttl_ms| (replayed.at_ns / 1_000_000).saturating_add(ttl_ms));
+        let before_ms = std::mem::replace(&mut self.deadline_ms, deadline_ms);
+        self.has_just_lost_ttl =
+            deadline_ms.is_none() && (before_ms.is_some() || self.has_just_lost_ttl);
+        let is_kept = before_ms
+            .zip(deadline_ms)
+            .is_some_and(|(a, b)| a.abs_diff(b) <= SAME_DEADLINE_MS);
+        let is_set = command.in_ms.is_some()
+            || command.date.is_some()
+            || command.has(Flag::WholeValue)
+            || command
+                .ttl_option
+                .is_some_and(|at| replayed.words.len() > at);
+        let Some(ttl_ms) = state
+            .ttl_ms
+            .filter(|_| !is_kept || is_set && !keeps_ttl(replayed))
+        else {
+            self.is_used_since_ttl = true;
+            return;
+        };
+        stored.ttls_ms.add(ttl_ms);
+        stored.has_computed_ttls |= command.date.is_some() || !ttl_ms.is_multiple_of(100);
+        let was_used = std::mem::take(&mut self.is_used_since_ttl);
+        if before_ms.is_some() && (was_used || command.has(Flag::WholeValue)) {
+            *stored
+                .effects
+                .entry((Effect::Renewal, command.name))
+                .or_default() += 1;
+        }
+    }
+}
+
+fn keeps_ttl(replayed: &Replayed<'_>) -> bool {
+    replayed
+        .words
+        .last()
+        .is_some_and(|word| word.eq_ignore_ascii_case(b"keepttl"))
 }
 
 impl Key {
@@ -406,7 +444,6 @@ fn note_size(stored: &mut Stored, name: &[u8], bytes: u64) {
 /// A write with NX takes a lock or marks something as done, and its reply is all that the application wants to know. The same command
 /// fills a cache, but with a longer value.
 fn stores_value(replayed: &Replayed<'_>) -> bool {
-    const TOKEN_BYTES_MAX: usize = 64;
     let command = replayed.command;
     let is_token = replayed
         .words

@@ -103,6 +103,7 @@ mod tests {
     #[test]
     fn a_small_group_is_followed_whole_beside_a_sample_of_a_large_one() {
         let hot = Group {
+            was_read: None,
             name: "hot".to_owned(),
             keys: 0..40,
         };

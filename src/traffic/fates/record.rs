@@ -76,10 +76,12 @@ impl KeyFates {
         let spans = &self.places.spans;
         let first_from = |key: u64| spans.partition_point(|span| span.keys.start < key);
         let of_groups = groups.iter().map(|group| {
-            figures(
-                &group.name,
-                first_from(group.keys.start)..first_from(group.keys.end),
-            )
+            // Fates are counted by ranges of keys, so a group whose keys lie among others has none.
+            let segments = match group.was_read {
+                None => first_from(group.keys.start)..first_from(group.keys.end),
+                Some(_) => 0..0,
+            };
+            figures(&group.name, segments)
         });
         let of_patterns = (spans.len()..)
             .zip(&self.patterns)

@@ -24,6 +24,8 @@ pub struct KeyAccess {
     pub deleted: bool,
     /// Whether writes to the key were sent but the server rejected all of them.
     pub refused: bool,
+    /// Whether a read has found the key before the first flood.
+    pub read: bool,
 }
 
 impl KeyAccess {
@@ -42,6 +44,7 @@ impl KeyAccess {
         self.deleted = later.deleted;
         self.written = !later.deleted && (self.written || theirs.written);
         self.refused = !later.deleted && !self.written && (self.refused || theirs.refused);
+        self.read |= theirs.read;
         self.last = later.last;
         self.count = self.count.saturating_add(theirs.count);
     }
@@ -53,6 +56,8 @@ pub struct AccessTimes {
     keys: Vec<KeyAccess>,
     /// The time of the latest access to any key.
     stamp: u64,
+    /// Reads after that find only the survivors, so they must not decide which keys count as read.
+    pub has_flood_begun: bool,
 }
 
 impl AccessTimes {
@@ -62,6 +67,7 @@ impl AccessTimes {
         Self {
             keys: vec![KeyAccess::default(); usize::try_from(count).unwrap_or(usize::MAX)],
             stamp: 0,
+            has_flood_begun: false,
         }
     }
 
@@ -80,6 +86,7 @@ impl AccessTimes {
             touch.last = self.stamp;
             touch.count = touch.count.saturating_add(1);
             touch.written |= written;
+            touch.read |= !written && !self.has_flood_begun;
             touch.deleted &= !written;
             touch.refused &= !written;
         }
@@ -87,8 +94,10 @@ impl AccessTimes {
 
     /// Records a rejected write to `key` in the batch of replies that arrived at `now_ns`.
     pub fn record_rejected_write(&mut self, key: u64, now_ns: u64) {
+        let was_read = self.keys.get(key as usize).is_some_and(|touch| touch.read);
         self.record_access(key, now_ns, false);
         if let Some(touch) = self.keys.get_mut(key as usize) {
+            touch.read = was_read;
             touch.refused = !touch.written;
         }
     }
@@ -119,7 +128,7 @@ impl AccessTimes {
     /// Appends the accesses to the keys in `range` to `out`, for another process.
     pub fn encode(&self, range: Range<usize>, out: &mut Vec<u8>) {
         for key in self.keys.get(range).unwrap_or_default() {
-            let flags = [key.written, key.deleted, key.refused];
+            let flags = [key.written, key.deleted, key.refused, key.read];
             let flags = flags
                 .iter()
                 .rev()
@@ -144,6 +153,7 @@ impl AccessTimes {
                 written: flag(0),
                 deleted: flag(1),
                 refused: flag(2),
+                read: flag(3),
             })
         });
         for (mine, theirs) in self.keys.iter_mut().skip(first).zip(keys) {
@@ -176,13 +186,14 @@ mod tests {
         two.record_access(0, 20, false);
         two.record_access(1, 30, true);
         one.merge(&two);
-        let access = |last, count| KeyAccess {
+        let access = |last, count, read| KeyAccess {
             last,
             count,
+            read,
             written: true,
             ..KeyAccess::default()
         };
-        assert_eq!(one.keys(), [access(20, 2), access(30, 1)]);
+        assert_eq!(one.keys(), [access(20, 2, true), access(30, 1, false)]);
     }
 
     #[test]

@@ -172,7 +172,11 @@ fn survival_of(group: &Group, members: impl Iterator<Item = Key>) -> GroupSurviv
         refused: 0,
         present: 0,
     };
-    for key in members {
+    for key in members.filter(|key| {
+        group
+            .was_read
+            .is_none_or(|was_read| was_read == key.touch.read)
+    }) {
         sum.written += u64::from(key.touch.written);
         sum.refused += u64::from(key.touch.refused);
         sum.present += u64::from(key.present);
@@ -212,6 +216,7 @@ mod tests {
 
     fn group(name: &str, keys: std::ops::Range<u64>) -> Group {
         Group {
+            was_read: None,
             name: name.to_owned(),
             keys,
         }

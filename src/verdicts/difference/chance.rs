@@ -1,6 +1,7 @@
 //! How much a metric can differ between two runs or variants without a cause in the server.
 
 use super::Evidence;
+use crate::problems::failures::REFUSALS;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{FigureKind, PhaseMeasure, RunMeasure, Topic};
 use cachebench_model::recording::metric::{Scope, Selector};
@@ -27,8 +28,6 @@ const GOAL_FACTOR: f64 = 1.2;
 /// A computed steady state is about as exact as a measurement of so many reads, however long its phase is.
 const COMPUTED_READS: f64 = 50_000.0;
 
-/// The errors by which a server says that it accepts no writes.
-const REFUSALS: [&str; 3] = ["OOM", "MISCONF", "NOREPLICAS"];
 /// Failed requests are fast and are no misses, so with more than this share of them a variant looks better than it is.
 const FAILED_MAX: f64 = 0.01;
 

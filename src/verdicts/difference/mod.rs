@@ -203,6 +203,8 @@ pub fn of(
 }
 
 impl Difference {
+    pub const INCONCLUSIVE: Self = Self::Unclear(Doubt::Chance);
+
     /// Whether both sides certainly differ by more than the tolerance.
     pub fn is_clear(self) -> bool {
         matches!(self, Self::Better | Self::Worse | Self::Different)

@@ -2,10 +2,10 @@
 
 use super::chance::{self, ERRORS_BETWEEN_RUNS, ERRORS_WITH_SAME_REQUESTS, LEVEL};
 use super::{Difference, Doubt, Evidence, Margin, Omission, calibration, trades};
-use crate::gate::exact::nondeterminism_reason_of_pair;
+use crate::gate::exact::repeat_exactly;
 use crate::gate::figures;
 use cachebench_model::plan::metric::{FigureKind, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Better, Plan};
+use cachebench_model::plan::{Better, Phase, Plan};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::{Recording, Repetition, SeedVariation, VariantRecord};
 use cachebench_model::recording::starved::suffers;
@@ -16,6 +16,8 @@ use cachebench_workload::tolerance::Amount;
 pub(crate) const SEEDS_MIN: usize = 3;
 /// Two single runs may differ by this many standard deviations of one run. That is three standard deviations of their difference.
 const DEVIATIONS: f64 = 4.2;
+/// The machine decides how the requests of parallel phases without a rate mix, and five runs often underestimate how much that varies.
+const DEVIATIONS_OF_RACES: f64 = 10.0;
 /// The buffers of a few connections, which may or may not be open when the memory is sampled.
 const BUFFER_BYTES: f64 = 65_536.0;
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats. This is twice as
@@ -127,7 +129,7 @@ impl<'a> Measured<'a> {
     pub fn is_exact(&self) -> bool {
         self.has_same_seed
             && !is_sampled(self.metric.selector)
-            && nondeterminism_reason_of_pair(self.sides[0].run, self.sides[1].run).is_none()
+            && repeat_exactly(self.sides[0].run, self.sides[1].run)
     }
 
     /// Decides how the two values differ. With a `tolerance`, the user has said how much is too much, so a loss is doubted only if
@@ -172,8 +174,14 @@ impl<'a> Measured<'a> {
         let margins = [calibration::margin(selector, self.sides), self.buffers()];
         let usual = margins.into_iter().flatten().fold(usual, f64::max);
         let interval = self.interval();
+        let has_race = has_race(self.sides[1].run.first_plan());
         let (measured, chance) = match (self.measured_variation(), interval) {
+            (Some(deviation), None) if has_race => (
+                DEVIATIONS * deviation,
+                wide.max(DEVIATIONS_OF_RACES * deviation),
+            ),
             (Some(deviation), None) => (DEVIATIONS * deviation, 0.0),
+            (None, None) if has_race => (0.0, f64::INFINITY),
             (deviation, _) => (
                 deviation.unwrap_or(0.0),
                 wide.max(ERRORS_BETWEEN_RUNS * error.unwrap_or(0.0)),
@@ -418,6 +426,18 @@ impl<'a> Measured<'a> {
         }
         standard_deviation(self.metric.selector, self.sides[0].variant)
     }
+}
+
+/// Whether a phase without a rate runs in parallel with another.
+fn has_race(plan: &Plan) -> bool {
+    let mut steps = plan.phases.chunk_by(|_, next| next.beside);
+    steps.any(|step| {
+        step.len() > 1
+            && step
+                .iter()
+                .filter_map(Phase::load)
+                .any(|load| !load.is_open_loop())
+    })
 }
 
 fn standard_deviation(metric: Selector<'_>, variant: &VariantRecord) -> Option<f64> {

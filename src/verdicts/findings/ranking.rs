@@ -3,6 +3,7 @@
 use super::{Conclusion, Doubt, Finding, Group, Grouping, Value, each_variant, relation};
 use crate::difference::{self, chance};
 use crate::gate::exact::is_simulated;
+use crate::problems;
 use cachebench_model::plan::Better;
 use cachebench_model::plan::Dimension;
 use cachebench_model::plan::metric::{RunMeasure, Topic};
@@ -209,10 +210,10 @@ pub fn rank(recording: &Recording, metric: Selector<'_>) -> Finding {
     let is_judged = metric.definition().better != Better::Neither
         && finding.busy_share().is_none()
         && unfairness(recording).is_empty()
-        && finding
-            .values
-            .iter()
-            .all(|one| !chance::is_flattered(metric, record(one)));
+        && finding.values.iter().all(|value| {
+            !chance::is_flattered(metric, record(value))
+                && problems::spoiler(recording, record(value), metric).is_none()
+        });
     let leaders_of = |values: &[Value]| {
         if is_judged {
             leaders(recording, metric, values)

@@ -3,11 +3,17 @@
 use super::topic::Topic;
 use super::{Conclusion, Finding, Value, each_variant, objectives, phases, relation};
 use crate::gate::expectations::open_range;
-use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use crate::problems::warmth::steady_value;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::{Scope, Selector};
-use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::recording::warm_start::{HitRange, WarmStart};
+
+/// The steady state is predicted to half a point of the hit ratio, and to a few percent of the memory.
+const HIT_RATIO_GAP_MIN: f64 = 0.005;
+const MEMORY_GAP_MIN: f64 = 0.03;
 
 /// Where the data cannot tell, the first finding says so. A value that is not the steady one gets no finding of its own beside that.
 pub(super) fn apply(recording: &Recording, topic: Topic, findings: &mut Vec<Finding>) {
@@ -19,7 +25,7 @@ pub(super) fn apply(recording: &Recording, topic: Topic, findings: &mut Vec<Find
     let has_steady_size = chosen
         .as_ref()
         .is_some_and(|cells| are_steady(recording, cells));
-    if !has_steady_size && let Some(unsteady) = not_steady(recording, topic) {
+    if !has_steady_size && let Some(unsteady) = not_steady(recording, findings.first()) {
         findings
             .retain(|finding| recording.variants.len() > 1 || finding.metric != unsteady.metric);
         findings.insert(0, unsteady);
@@ -38,41 +44,28 @@ pub fn are_steady(recording: &Recording, cells: &[usize]) -> bool {
     !cells.is_empty() && !relations.any(Relation::is_unsteady)
 }
 
-/// Compares the hit ratio or the memory of each variant with that of its steady state.
-fn not_steady(recording: &Recording, topic: Topic) -> Option<Finding> {
-    let (phase, first) = recording
-        .variants
-        .iter()
-        .find_map(VariantRecord::steady_state)?;
-    // The figures of the steady state are unknown then.
-    if first.relation == Relation::Filling {
-        return None;
-    }
-    let has = |wanted| {
-        recording
-            .variants
-            .iter()
-            .any(|variant| relation(variant) == Some(wanted))
-    };
-    let is_about_hits = (has(Relation::OtherHitRatio) || has(Relation::ExpiryWaves))
-        && !(has(Relation::LessMemory) && topic == Topic::Memory);
-    let (metric, steady) = if is_about_hits {
-        let hit_ratios = each_variant(recording, |variant| variant.steady_state()?.1.hit_ratio);
-        (
-            Scope::phase(&phase.name).metric(PhaseMeasure::HitRatio),
-            hit_ratios,
-        )
-    } else {
-        let memory = each_variant(recording, |variant| {
-            Some(variant.steady_state()?.1.used_memory_bytes as f64)
-        });
-        (Selector::Run(RunMeasure::UsedMemory), memory)
-    };
+/// Compares the metric of the `first` finding with its steady state in each variant, if that shows another value.
+fn not_steady(recording: &Recording, first: Option<&Finding>) -> Option<Finding> {
+    let metric = Selector::of(recording.first_plan(), first?.about?)?;
+    let unit = metric.definition().unit;
+    let steady = each_variant(recording, |variant| {
+        steady_value(variant, metric).filter(|value| value.is_finite())
+    });
     let gap = |steady: &Value| {
         let record = &recording.variants[steady.variant];
-        let is_behind = relation(record)
-            .is_some_and(|own| own.is_unsteady() && own != Relation::RefusesWritesLater);
-        is_behind.then_some((steady.variant, (steady.value - metric.value(record)?).abs()))
+        let measured = metric.value(record)?;
+        // The figures of the steady state are unknown in the other cases.
+        let is_behind = matches!(
+            relation(record)?,
+            Relation::OtherHitRatio | Relation::LessMemory | Relation::ExpiryWaves
+        );
+        let least = if unit == Unit::Share {
+            HIT_RATIO_GAP_MIN
+        } else {
+            MEMORY_GAP_MIN * measured
+        };
+        let gap = (steady.value - measured).abs();
+        (is_behind && gap > least).then_some((steady.variant, gap))
     };
     let (variant, _) = steady
         .iter()

@@ -194,6 +194,25 @@ static CHANGES: &[Change] = &[
             loads.any(|load| load.cycle.is_some() && load.pipeline > 1 && load.clients > 1)
         },
     },
+    Change {
+        since: 16,
+        before: "it counted keys that were never read among the read ones",
+        reach: |_, _| 1.0,
+        concerns: |_, new| {
+            new.recording
+                .first_plan()
+                .survival
+                .groups
+                .iter()
+                .any(|group| group.was_read.is_some())
+        },
+    },
+    Change {
+        since: 16,
+        before: "it counted only the items of memcached, and not its pages",
+        reach: of_key_sizes,
+        concerns: |_, new| new.recording.plan_of(&new.variant.label).is_on_memcached(),
+    },
 ];
 
 /// Whether one SET for each key stores what the workload stores. All releases calibrate such a workload alike.

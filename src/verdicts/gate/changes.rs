@@ -2,7 +2,7 @@
 //! A pull request makes them on purpose, and their effect on the cache is what the gate is asked about.
 
 use super::comparable::{
-    Aspect, Difference, difference, matching_variants, of_each_plan, of_each_variant, of_plans,
+    Aspect, Difference, difference, matching_variants, of_each_plan, of_plans,
 };
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
@@ -94,11 +94,14 @@ fn without_ttls(plan: &Plan) -> Plan {
 
 /// The judged changes between two recordings, in the words of a workload.
 pub(crate) fn described(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
-    of_each_variant(baseline, candidate, judged)
+    let retraced = phases_with_other_trace(baseline, candidate);
+    of_each_plan(&baseline.experiment, &candidate.experiment, |a, b| {
+        judged(a, b, &retraced)
+    })
 }
 
-fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
-    let (a, b) = (baseline.first_plan(), candidate.first_plan());
+/// `retraced` has the phases that have replayed another trace.
+fn judged(a: &Plan, b: &Plan, retraced: &[usize]) -> Vec<Difference> {
     let mut found = Vec::new();
     let mut note = |what: String, texts: [String; 2]| {
         found.push(difference(Aspect::Workload, &what, texts));
@@ -152,7 +155,7 @@ fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
             note(format!("TTLs of the trace of {name}"), replaced);
         }
         if let (Some(before), Some(now)) = (&before.recorded, &now.recorded)
-            && has_other_trace(baseline, candidate, index)
+            && retraced.contains(&index)
         {
             note(format!("trace of {name}"), [trace(before), trace(now)]);
         }

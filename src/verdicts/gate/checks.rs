@@ -3,14 +3,15 @@
 use super::ab::suite::{AbSuite, TimedTest, Untimed};
 use super::ab::whole::WholeRuns;
 use super::ab::wrong_nils::WrongNils;
-use super::ab::{AbMetric, CommandFinding, Finding, Verdict};
+use super::ab::{AbMetric, CommandFinding, Finding};
 use super::exact::{self, FigureGate};
-use super::failures::{self, FailureGate, Unexpected};
-use super::unanswered::{self, UnansweredGate};
-use super::unverified::{self, Gap};
+use super::failures::{self, WhileTimed};
 use super::{AbResult, coverage, expectations};
-use crate::difference::Omission;
+use crate::difference::{Difference, Omission};
+use crate::problems::failures::Failure;
+use crate::problems::{Problem, diagnose};
 use crate::verdict::{GateVerdict, Passage};
+use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning;
 use cachebench_workload::tolerance::Allowance;
@@ -46,20 +47,22 @@ pub enum Subject<'a> {
     UnusedTolerance(&'a Allowance, Option<Omission>),
     /// The index of one of the run's expectations.
     Objective(usize),
-    Failures(Unexpected),
-    Unanswered(UnansweredGate),
+    Problem(&'a Recording, Problem<'a>),
+    /// Each request of the run got a reply. This is the only check of a gate that has no baseline and no objective.
+    AllAnswered,
     WrongNils(&'a WrongNils),
     /// A `stop_if` condition has ended the run with this message.
     CrossedLimit(&'a str),
-    Unverified(Gap),
     /// Whatever is wrong with the baseline's run is no fault of the candidate.
-    UnverifiedBaseline(Gap),
+    BaselineProblem(&'a Recording, Problem<'a>),
     /// The workload did not run to its end on both servers of an A/B test.
     WholeRuns,
     /// The remaining subjects come from the measurements of an A/B test.
     Timed(&'a TimedTest, Timed<'a>),
     Untimed(&'a Untimed),
-    FailuresWhileTimed(FailureGate),
+    FailuresWhileTimed(WhileTimed<'a>),
+    /// Requests that wait for an allowance measure the free memory of a server, and not its speed.
+    HeldBack(&'a str),
 }
 
 /// What is checked in one test of an A/B suite.
@@ -91,7 +94,7 @@ impl<'a> Subject<'a> {
     /// Whether a busy machine is the reason for an inconclusive result, which then does not keep the gate from passing.
     fn is_excused(&self) -> bool {
         matches!(self, Self::Timed(test, Timed::Metric(finding))
-            if test.result.judgement.not_judged().contains(&finding.metric))
+            if test.result.judgement.not_judged.contains(&finding.metric))
     }
 }
 
@@ -99,15 +102,15 @@ impl Check<'_> {
     /// Whether this check says nothing that the `earlier` one has not said.
     fn repeats(&self, earlier: &Self) -> bool {
         let is_same = match (&self.subject, &earlier.subject) {
-            (Subject::Unverified(gap), Subject::Unverified(other)) => gap.name == other.name,
+            (Subject::HeldBack(_), Subject::HeldBack(_)) => true,
             (Subject::WrongNils(nils), Subject::WrongNils(other)) => {
                 (&nils.variant, &nils.phase) == (&other.variant, &other.phase)
             }
-            (Subject::FailuresWhileTimed(gate), Subject::FailuresWhileTimed(other)) => {
-                (gate.failure, &gate.phase) == (other.failure, &other.phase)
+            (Subject::FailuresWhileTimed(found), Subject::FailuresWhileTimed(other)) => {
+                (found.measure, &found.test.phase) == (other.measure, &other.test.phase)
             }
-            (Subject::FailuresWhileTimed(gate), Subject::Failures(other)) => {
-                gate.counts_like(other)
+            (Subject::FailuresWhileTimed(found), Subject::Problem(_, Problem::Failures(other))) => {
+                (found.measure == PhaseMeasure::Errors) == (other.failure == Failure::Requests)
             }
             _ => false,
         };
@@ -124,6 +127,16 @@ impl<'a> Results<'a> {
     /// The whole runs of the baseline and the candidate in an A/B test.
     pub fn both_runs(&self) -> Option<&'a [Recording; 2]> {
         self.whole_runs?.both.as_ref()
+    }
+
+    /// The candidate's run, which in an A/B test is its whole run.
+    pub fn checked_run(&self) -> Option<&'a Recording> {
+        self.recording
+            .or_else(|| self.whole_runs?.candidate.as_ref())
+    }
+
+    pub fn baseline_run(&self) -> Option<&'a Recording> {
+        self.baseline.or_else(|| self.both_runs()?.first())
     }
 
     pub fn verdict(&self, checks: &[Check<'_>]) -> GateVerdict {
@@ -148,11 +161,23 @@ impl<'a> Results<'a> {
 
     /// All checks, in the order in which they are shown.
     pub fn checks(&self) -> Vec<Check<'a>> {
-        let unexpected = self.failures();
-        let mut checks = self.of_figures(&unexpected);
+        let problems = self
+            .checked_run()
+            .map_or(Vec::new(), |run| self.of_problems(run));
+        let mut checks = self.of_figures(&problems);
         if let Some(run) = self.recording {
-            checks.extend(of_run(run, unexpected));
+            let objectives = run.expectations.iter().enumerate();
+            checks.extend(objectives.map(|(index, verdict)| {
+                Subject::Objective(index).is(expectations::passage(run, verdict))
+            }));
+            checks.extend(
+                crossed_limit(run).map(|why| Subject::CrossedLimit(why).is(Passage::Failed)),
+            );
+            if !run.any_phase(|phase| phase.unanswered() > 0) {
+                checks.push(Subject::AllAnswered.is(Passage::Passed));
+            }
         }
+        checks.extend(problems);
         let nils = self
             .whole_runs
             .into_iter()
@@ -184,7 +209,7 @@ impl<'a> Results<'a> {
         coverage::untimed([self.baseline?, self.recording?], tolerance)
     }
 
-    fn of_figures(&self, unexpected: &[Unexpected]) -> Vec<Check<'a>> {
+    fn of_figures(&self, problems: &[Check<'a>]) -> Vec<Check<'a>> {
         let stored = self.baseline.zip(self.recording).map(<[_; 2]>::from);
         let Some(runs) = stored.or(self.both_runs().map(<[_; 2]>::each_ref)) else {
             return Vec::new();
@@ -194,10 +219,10 @@ impl<'a> Results<'a> {
         }
         // The check of a failure has the baseline's number too.
         let has_own_check = |gate: &FigureGate| {
-            let label = runs[1].variants.get(gate.variant).map(|one| &one.label);
-            unexpected
-                .iter()
-                .any(|one| one.metric == gate.figure.metric && Some(&one.variant) == label)
+            problems.iter().any(|check| {
+                matches!(&check.subject, Subject::Problem(_, Problem::Failures(failures))
+                if (failures.variant, failures.metric) == (gate.variant, gate.figure.metric))
+            })
         };
         let gates = exact::telling(self.figures, runs)
             .into_iter()
@@ -207,36 +232,36 @@ impl<'a> Results<'a> {
             .collect()
     }
 
-    /// The failures that fail the gate. A tolerance for a kind of failure is a limit for it.
-    fn failures(&self) -> Vec<Unexpected> {
-        let is_tolerated = |one: &Unexpected| {
-            let mut kin = self
-                .figures
-                .iter()
-                .filter(|gate| gate.figure.leader() == one.metric);
-            one.baseline.is_some()
-                && kin.any(|gate| gate.figure.tolerance(self.allowances).is_some())
+    /// A tolerance for a kind of failure is a limit for it.
+    fn of_problems(&self, run: &'a Recording) -> Vec<Check<'a>> {
+        let is_tolerated = |problem: &Problem<'_>| {
+            let is_its_tolerance = |gate: &FigureGate| {
+                matches!(problem, Problem::Failures(failures) if failures.metric == gate.figure.leader())
+                    && gate.figure.tolerance(self.allowances).is_some()
+            };
+            self.baseline.is_some() && self.figures.iter().any(is_its_tolerance)
         };
-        let found = self
-            .recording
+        let problems = diagnose(run)
             .into_iter()
-            .flat_map(|run| failures::unexpected(run, self.baseline));
-        found.filter(|one| !is_tolerated(one)).collect()
+            .filter(|problem| !is_tolerated(problem));
+        let check = |problem| {
+            let passage = failures::passage(run, &problem)?;
+            Some(Subject::Problem(run, problem).is(passage))
+        };
+        problems.filter_map(check).collect()
     }
 
     /// What went wrong while the speed of `test` was measured.
     fn beside_test(&self, test: &'a TimedTest) -> Vec<Check<'a>> {
-        // Requests that wait for an allowance measure the free memory of a server, and not its speed.
         let held_back = test.result.held_back.iter();
         let mut checks: Vec<_> = held_back
-            .map(|why| {
-                Subject::Unverified(unverified::gap("speed", why.clone())).is(Passage::CannotTell)
-            })
+            .map(|why| Subject::HeldBack(why).is(Passage::CannotTell))
             .collect();
         let experiment = self.recording.map(|one| &one.experiment);
-        for gate in failures::unexpected_in_contest(&test.result, experiment) {
+        for gate in failures::while_timed(&test.result, experiment) {
             // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
-            let passage = Passage::failed_unless(self.both_runs().is_some() && gate.held());
+            let passage =
+                Passage::failed_unless(self.both_runs().is_some() && gate.is_like_baseline());
             checks.push(Subject::FailuresWhileTimed(gate).is(passage));
         }
         checks.extend(
@@ -248,20 +273,22 @@ impl<'a> Results<'a> {
     }
 
     fn of_whole_runs(&self) -> Vec<Check<'a>> {
-        let Some(runs) = self.whole_runs else {
-            return Vec::new();
-        };
-        if let Some([baseline, _]) = &runs.both {
-            let gaps = unverified::of_run(baseline).into_iter();
-            return gaps
-                .map(|gap| Subject::UnverifiedBaseline(gap).is(Passage::CannotTell))
+        let Some([baseline, _]) = self.both_runs() else {
+            return self
+                .whole_runs
+                .iter()
+                .map(|_| Subject::WholeRuns.is(Passage::CannotTell))
                 .collect();
-        }
-        let cut_short = runs.candidate.iter().filter(|_| self.recording.is_none());
-        let failed = cut_short.flat_map(|run| failures::unexpected(run, None));
-        let mut checks = vec![Subject::WholeRuns.is(Passage::CannotTell)];
-        checks.extend(failed.map(|one| Subject::Failures(one).is(Passage::Failed)));
-        checks
+        };
+        let mut problems = diagnose(baseline);
+        problems.retain(|problem| {
+            !matches!(problem, Problem::Failures(_))
+                && problem.check(baseline.first_plan()).is_some()
+        });
+        problems
+            .into_iter()
+            .map(|problem| Subject::BaselineProblem(baseline, problem).is(Passage::CannotTell))
+            .collect()
     }
 }
 
@@ -272,40 +299,10 @@ fn crossed_limit(run: &Recording) -> Option<&str> {
     }
 }
 
-/// The checks that need no baseline.
-fn of_run(run: &Recording, unexpected: Vec<Unexpected>) -> Vec<Check<'_>> {
-    let mut checks = Vec::new();
-    for (index, verdict) in run.expectations.iter().enumerate() {
-        let passage = if run.is_inconclusive(verdict) || expectations::is_of_batches(run, verdict) {
-            Passage::CannotTell
-        } else {
-            Passage::passed_if(verdict.held)
-        };
-        checks.push(Subject::Objective(index).is(passage));
-    }
-    checks.extend(
-        unexpected
-            .into_iter()
-            .map(|one| Subject::Failures(one).is(Passage::Failed)),
-    );
-    checks.extend(crossed_limit(run).map(|why| Subject::CrossedLimit(why).is(Passage::Failed)));
-    let gaps = unverified::of_run(run).into_iter();
-    checks.extend(gaps.map(|gap| Subject::Unverified(gap).is(Passage::CannotTell)));
-    for gate in unanswered::decide(run) {
-        let passage = match run.excuse_for_unanswered(&gate.variant, &gate.phases, gate.unanswered)
-        {
-            Some(excuse) if excuse.suffices => Passage::CannotTell,
-            _ => Passage::passed_if(gate.unanswered == 0),
-        };
-        checks.push(Subject::Unanswered(gate).is(passage));
-    }
-    checks
-}
-
 fn of_test<'a>(test: &'a TimedTest, suite: &AbSuite) -> Vec<Check<'a>> {
     let judgement = &test.result.judgement;
     let metrics = judgement.candidate.iter();
-    let metrics = metrics.map(|one| (Timed::Metric(one), Passage::of_ab_test(judgement.of(one))));
+    let metrics = metrics.map(|one| (Timed::Metric(one), Passage::of(judgement.of(one))));
     let commands =
         worse_commands(test).map(|(command, one)| (Timed::Command(command, one), Passage::Failed));
     let missing = judgement
@@ -327,8 +324,8 @@ fn of_test<'a>(test: &'a TimedTest, suite: &AbSuite) -> Vec<Check<'a>> {
 
 /// Returns the findings about single commands that fail `test`.
 pub fn worse_commands(test: &TimedTest) -> impl Iterator<Item = (&CommandFinding, &Finding)> {
-    let commands = test.result.judgement.commands().iter();
+    let commands = test.result.judgement.commands.iter();
     let findings =
         commands.flat_map(|command| command.findings().map(move |finding| (command, finding)));
-    findings.filter(|(_, finding)| finding.verdict == Verdict::Worse)
+    findings.filter(|(_, finding)| finding.verdict == Difference::Worse)
 }

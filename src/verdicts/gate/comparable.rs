@@ -1,4 +1,4 @@
-//! Finds the differences between two recordings, and decides whether they are comparable.
+//! Decides whether two recordings are comparable, and which of their variants match.
 
 use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
@@ -6,8 +6,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{changes, in_words, same_templates};
-use cachebench_model::plan::{Action, Capacity, Client, Phase, Plan, Target};
-use cachebench_model::recording::records::{Machine, Recording};
+use cachebench_model::plan::{Action, Client, Phase, Plan, Target};
+use cachebench_model::recording::records::Recording;
 use cachebench_support::lists::distinct;
 use cachebench_workload::permission::prefix_of;
 use cachebench_workload::{describe, permission};
@@ -65,6 +65,9 @@ pub struct Difference {
     pub first: String,
     /// The differing value in the other recording, such as `10` for `maxmemory-samples`.
     pub other: String,
+    /// Whether the user has changed it, unlike what a release calibrates, assumes or notes down.
+    #[serde(skip)]
+    pub is_chosen: bool,
 }
 
 pub(super) fn difference(aspect: Aspect, what: &str, values: [impl ToString; 2]) -> Difference {
@@ -74,26 +77,8 @@ pub(super) fn difference(aspect: Aspect, what: &str, values: [impl ToString; 2])
         what: what.to_owned(),
         first,
         other,
+        is_chosen: matches!(aspect, Aspect::Workload | Aspect::Seed | Aspect::Client),
     }
-}
-
-/// What differs between a recording and a sum of several.
-pub(super) const RUNS: &str = "number of runs";
-/// Describes the server's clock. For a virtual clock, the text includes the number of requests per virtual second.
-fn clock(recording: &Recording) -> String {
-    let clock = &recording.server.clock;
-    match recording.first_plan().nominal_rate {
-        Some(rate) => format!("{clock}, {rate} requests per virtual second"),
-        None => clock.clone(),
-    }
-}
-
-/// Returns all differences between two recordings. Those that make them incomparable come first.
-#[must_use]
-pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
-    let mut found = of_each_variant(first, other, of_setups);
-    found.sort_by_key(|one| !one.aspect.makes_incomparable());
-    found
 }
 
 /// Returns the differences that forbid comparing the results of two workloads. Those that a gate [judges](changes) are none.
@@ -108,53 +93,12 @@ pub fn plan_obstacles(first: &Experiment, other: &Experiment) -> Vec<Difference>
 pub fn obstacles(first: &Recording, other: &Recording, compares_speed: bool) -> Vec<Difference> {
     let mut found = plan_obstacles(&first.experiment, &other.experiment);
     if compares_speed {
-        found.extend(runs_difference(first, other));
-        let all = differences(first, other).into_iter();
-        found.extend(all.filter(|one| one.aspect == Aspect::Machine));
+        found.extend(of_machines(first, other));
     }
     found
 }
 
-/// Returns the differences in the two directives that [`differences`] leaves out. A `maxmemory` that cachebench has set is left out here
-/// too, because it follows from the workload's `capacity`.
-pub fn eviction_differences(first: &Recording, other: &Recording) -> Vec<Difference> {
-    let is_configured = [first, other]
-        .iter()
-        .all(|recording| recording.first_plan().capacity == Capacity::AsConfigured);
-    let names = [
-        Some("maxmemory-policy"),
-        is_configured.then_some("maxmemory"),
-    ];
-    let value = |recording: &Recording, variant, name| setting(&recording.setup_of(variant), name);
-    let found = matching_variants(first, other)
-        .into_iter()
-        .flat_map(|(a, b)| {
-            let values = move |name| [value(first, a, name), value(other, b, name)];
-            names
-                .into_iter()
-                .flatten()
-                .map(move |name| difference(Aspect::Configuration, name, values(name)))
-        });
-    distinct(found.filter(|difference| difference.first != difference.other))
-}
-
-/// Collects what `differences` finds between the matching variants of two recordings.
-pub(super) fn of_each_variant(
-    first: &Recording,
-    other: &Recording,
-    differences: impl Fn(&Recording, &Recording) -> Vec<Difference>,
-) -> Vec<Difference> {
-    let pairs = matching_variants(first, other);
-    if pairs.is_empty() {
-        return differences(first, other);
-    }
-    let found = pairs
-        .into_iter()
-        .flat_map(|(a, b)| differences(&first.setup_of(a), &other.setup_of(b)));
-    distinct(found)
-}
-
-/// Like [`of_each_variant`], for plans.
+/// Collects what `differences` finds between the plans of matching variants.
 pub(super) fn of_each_plan(
     first: &Experiment,
     other: &Experiment,
@@ -199,53 +143,42 @@ fn measured_labels(recording: &Recording) -> Vec<Label<'_>> {
         .collect()
 }
 
-fn of_setups(first: &Recording, other: &Recording) -> Vec<Difference> {
-    let mut found: Vec<Difference> = runs_difference(first, other).into_iter().collect();
-    found.extend(plan_differences(&first.experiment, &other.experiment));
-    let mut note = |aspect, what: &str, of: &dyn Fn(&Recording) -> String| {
-        if of(first) != of(other) {
-            found.push(difference(aspect, what, [first, other].map(of)));
-        }
-    };
-    for (what, of) in MACHINE {
-        note(Aspect::Machine, what, &|run| of(&run.machine));
-    }
-    note(Aspect::Server, "target", &|run| run.server.target.clone());
-    note(Aspect::Server, "server", &|run| run.server.product());
-    note(Aspect::Server, "clock", &clock);
-    note(Aspect::Server, CORE, &|run| {
-        if run.shares_core() {
-            "shared with the load generator"
-        } else {
-            "not shared"
-        }
-        .to_owned()
+/// The differences in the machine, and in the number of runs whose load `cachebench merge` has added up.
+pub(super) fn of_machines(first: &Recording, other: &Recording) -> Vec<Difference> {
+    let [before, now] = [first, other].map(|run| {
+        let machine = &run.machine;
+        [
+            (
+                Aspect::Workload,
+                "number of runs",
+                run.merged.len().max(1).to_string(),
+            ),
+            (Aspect::Machine, "system", machine.system.clone()),
+            (Aspect::Machine, "processor", machine.processor.clone()),
+            (Aspect::Machine, "cores", machine.cores.to_string()),
+            (
+                Aspect::Machine,
+                "memory",
+                format!("{} bytes", machine.memory_bytes),
+            ),
+        ]
     });
-    for name in configured(first, other) {
-        note(Aspect::Configuration, &name, &|run| setting(run, &name));
-    }
-    note(Aspect::Tool, "version", &|run| run.cachebench.clone());
-    found
+    differing(before, now)
 }
 
-/// Returns a difference if one recording has the load of more runs than the other, because `cachebench merge` has added them.
-fn runs_difference(first: &Recording, other: &Recording) -> Option<Difference> {
-    let [first, other] = [first, other].map(|one| one.merged.len().max(1));
-    (first != other).then(|| difference(Aspect::Workload, RUNS, [first, other]))
+/// Compares two lists of the same facts.
+pub(super) fn differing<const N: usize>(
+    before: [(Aspect, &str, String); N],
+    now: [(Aspect, &str, String); N],
+) -> Vec<Difference> {
+    let pairs = before
+        .into_iter()
+        .zip(now)
+        .filter(|(before, now)| before.2 != now.2);
+    pairs
+        .map(|((aspect, what, before), (.., now))| difference(aspect, what, [before, now]))
+        .collect()
 }
-
-pub(super) const CORE: &str = "CPU core";
-
-type OfMachine = (&'static str, fn(&Machine) -> String);
-
-const MACHINE: [OfMachine; 4] = [
-    ("system", |machine| machine.system.clone()),
-    ("processor", |machine| machine.processor.clone()),
-    ("cores", |machine| machine.cores.to_string()),
-    ("memory", |machine| {
-        format!("{} bytes", machine.memory_bytes)
-    }),
-];
 
 /// Returns the differences between two plans in workload, seed and client library.
 #[must_use]
@@ -372,47 +305,6 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
     parts
 }
 
-fn configured(a: &Recording, b: &Recording) -> Vec<String> {
-    let of = |one: &Recording| -> Vec<String> {
-        let directives = one
-            .first_plan()
-            .directives
-            .iter()
-            .map(|one| one.name.clone());
-        one.server
-            .configuration
-            .keys()
-            .cloned()
-            .chain(directives)
-            .collect()
-    };
-    let mut names = [of(a), of(b)].concat();
-    // These two directives may differ: maxmemory is calibrated for every server, and the policy's effect is visible in
-    // the metrics.
-    names.retain(|name| name != "maxmemory" && name != "maxmemory-policy");
-    names.sort();
-    names.dedup();
-    names
-}
-
-fn setting(one: &Recording, name: &str) -> String {
-    // The server has reported the directives of the first variant.
-    let mut compared = one.experiment.variants[0].directives.iter();
-    if let Some(directive) = compared.rfind(|directive| directive.name == name) {
-        return directive.value.clone();
-    }
-    let asked = one
-        .first_plan()
-        .directives
-        .iter()
-        .rev()
-        .find(|directive| directive.name == name);
-    let in_force = one.server.configuration.get(name).cloned();
-    in_force
-        .or_else(|| asked.map(|directive| directive.value.clone()))
-        .unwrap_or_else(|| "absent".to_owned())
-}
-
 /// Returns pairs of indices: a variant of the first recording, and the matching variant of the other recording.
 #[must_use]
 pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
@@ -459,6 +351,7 @@ fn matching_labels(first: &[Label<'_>], other: &[Label<'_>]) -> Vec<(usize, usiz
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::gate::settings::differences;
     use cachebench_model::plan::TraceContent;
     use cachebench_model::recording::fixture::{lru_flood, zipf_read};
     use cachebench_model::recording::records::MergedRecord;
@@ -507,17 +400,17 @@ mod tests {
             own.question = "Another wording?".to_owned();
         }
         let expected = [
+            (Aspect::Configuration, "hz"),
             (Aspect::Workload, "capacity"),
             (Aspect::Seed, "seed"),
-            (Aspect::Machine, "cores"),
             (Aspect::Server, "server"),
-            (Aspect::Configuration, "hz"),
+            (Aspect::Machine, "cores"),
         ];
         assert_eq!(
             aspects(&a, &b),
             expected.map(|(aspect, what)| (aspect, what.to_owned()))
         );
-        let capacity = differences(&a, &b).remove(0);
+        let capacity = differences(&a, &b).remove(1);
         assert_eq!(
             (capacity.first.as_str(), capacity.other.as_str()),
             ("6000 keys", "7000 keys")
@@ -592,7 +485,7 @@ mod tests {
 
     #[test]
     fn traces_are_identified_by_their_contents() {
-        let phases = [(Aspect::Workload, "phases".to_owned())];
+        let phases = [(Aspect::Workload, "trace of replay".to_owned())];
         let first = replay("a.csv", Some("17"));
         assert!(aspects(&first, &replay("traces/b.csv", Some("17"))).is_empty());
         assert_eq!(aspects(&first, &replay("a.csv", Some("18"))), phases);

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::comparable::{self, matching_variants};
-use super::exact::{FigureGate, is_simulated, nondeterminism_reason_of_pair};
+use super::exact::{FigureGate, is_simulated, repeat_exactly};
 use super::figures::{self, Figure};
 use super::limits::{Stance, stance};
 use super::{changes, warm_up};
@@ -57,7 +57,7 @@ impl<'a> Coverage<'a> {
                 .map(|list| list(baseline.first_plan()))
                 .concat(),
             tolerated: Vec::new(),
-            is_exact: nondeterminism_reason_of_pair(baseline, candidate).is_none(),
+            is_exact: repeat_exactly(baseline, candidate),
             is_changed: !changes::described(baseline, candidate).is_empty(),
             retraced: changes::phases_with_other_trace(baseline, candidate),
         };

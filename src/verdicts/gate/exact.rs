@@ -4,8 +4,6 @@
 //! the comparison allows for their variation. A gate fails only if a metric is worse; [`cachebench_model::plan::Better`] defines the
 //! direction.
 
-use cachebench_model::plan::Experiment;
-
 use super::comparable::matching_variants;
 use super::coverage::Coverage;
 pub use super::figure_gate::{ExactGate, FigureGate};
@@ -14,9 +12,8 @@ use super::{behaviour, changes, settings, side_effects};
 use crate::difference::runs::{Compared, Measured, Side};
 use crate::difference::{Difference, Doubt, Margin, ROUNDING};
 use crate::verdict::Passage;
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Action, ClockKind, Load, Plan, Target};
-use cachebench_model::recording::metric::Selector;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::recording::search::Found;
@@ -56,58 +53,30 @@ pub fn compare(
     gates
 }
 
-/// Returns the `gates` with those of the main figures of all variants first.
-pub fn main_first(gates: &[FigureGate]) -> Vec<&FigureGate> {
-    let mut sorted: Vec<&FigureGate> = gates.iter().collect();
-    sorted.sort_by_key(|gate| !gate.figure.is_main());
-    sorted
-}
-
-/// Returns why the metrics of two recordings can differ by chance, or `None` if they cannot.
-#[must_use]
-pub fn nondeterminism_reason_of_pair(
-    baseline: &Recording,
-    candidate: &Recording,
-) -> Option<String> {
-    let differ = is_simulated(baseline) != is_simulated(candidate);
-    nondeterminism_reason(baseline)
-        .or_else(|| nondeterminism_reason(candidate))
-        .or_else(|| differ.then(|| BESIDE_SIMULATION.to_owned()))
+/// Whether the same two workloads would give the same metrics again. A simulation evicts other random keys than a server.
+pub fn repeat_exactly(baseline: &Recording, candidate: &Recording) -> bool {
+    let repeats = |run: &Recording| {
+        if is_simulated(run) {
+            !run.server.configuration.contains_key(SAMPLE)
+        } else {
+            run.experiment.plans().all(is_deterministic)
+        }
+    };
+    repeats(baseline) && repeats(candidate) && is_simulated(baseline) == is_simulated(candidate)
 }
 
 pub fn is_simulated(recording: &Recording) -> bool {
     recording.server.target == SIMULATED
 }
 
-/// Returns why the metrics of a recording are not deterministic, or `None` if they are.
-#[must_use]
-pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
-    if !is_simulated(recording) {
-        return nondeterminism_reason_of_plan(&recording.experiment);
-    }
-    let share = recording.server.configuration.get(SAMPLE)?;
-    Some(format!(
-        "only {share} of the keys were simulated, which chance has chosen"
-    ))
-}
-
-/// Returns why the metrics of a future run will not be deterministic, or `None` if they will be.
-#[must_use]
-pub fn nondeterminism_reason_of_plan(experiment: &Experiment) -> Option<String> {
-    experiment.plans().find_map(of_one_plan)
-}
-
-fn of_one_plan(plan: &Plan) -> Option<String> {
-    match &plan.target {
-        Target::Embedded {
-            clock: ClockKind::Virtual,
-        } => by_chance(plan),
-        Target::Embedded {
-            clock: ClockKind::Real,
-        } => Some(ON_REAL_CLOCK.to_owned()),
-        Target::EmbeddedCluster { .. } => Some(IN_CLUSTER.to_owned()),
-        other => Some(draws_by_itself(&other.name())),
-    }
+/// Only the embedded server on its virtual clock repeats its random choices. The requests must not depend on the machine's speed either,
+/// as those of several clients, of parallel phases, of a rate and of a duration do.
+pub fn is_deterministic(plan: &Plan) -> bool {
+    plan.target.has_virtual_clock()
+        && plan.phases.iter().all(|phase| !phase.beside)
+        && plan
+            .loads()
+            .all(|load| load.until.elapsed().is_none() && load.clients <= 1 && !load.is_open_loop())
 }
 
 /// The target in the recording of a simulation.
@@ -115,52 +84,6 @@ pub const SIMULATED: &str = "simulated";
 
 /// The setting of a simulation that contains the share of the simulated keys. It is absent if all keys were simulated.
 pub const SAMPLE: &str = "sample";
-
-const BESIDE_SIMULATION: &str =
-    "one of the two runs is a simulation, which evicts other random keys than a server";
-
-const ON_REAL_CLOCK: &str = "with the real clock, results depend on the speed of the machine (for a virtual clock, write \
-    `target: { embedded: { clock: virtual } }`)";
-
-const IN_CLUSTER: &str = "the nodes of an embedded cluster use the real clock, so results depend on the speed of the machine (only \
-    `target: embedded` has a virtual clock)";
-
-fn draws_by_itself(target: &str) -> String {
-    format!(
-        "the server `{target}` makes new random choices in every run, such as which keys it evicts (only `target: embedded` \
-         repeats them)"
-    )
-}
-
-fn by_chance(plan: &Plan) -> Option<String> {
-    plan.phases.iter().find_map(|phase| match &phase.action {
-        Action::Pause(_) => None,
-        Action::Load(_) if phase.beside => Some(format!(
-            "phase `{}` runs in parallel with another, so their requests arrive in random order",
-            phase.name
-        )),
-        Action::Load(load) => Some(format!("phase `{}` {}", phase.name, chance(load)?)),
-    })
-}
-
-/// Returns what makes the requests of a load non-deterministic, if anything does.
-fn chance(load: &Load) -> Option<String> {
-    if load.until.elapsed().is_some() {
-        Some("ends after a time instead of a fixed number of requests".to_owned())
-    } else if load.clients > 1 {
-        Some(format!(
-            "has {} clients, whose requests arrive in random order",
-            load.clients
-        ))
-    } else if load.is_open_loop() {
-        Some(
-            "sends requests at scheduled times, so the machine's speed decides how many of them the server gets at once"
-                .to_owned(),
-        )
-    } else {
-        None
-    }
-}
 
 /// Compares one figure in a variant of the baseline and in one of the candidate, which have these indices. Returns `None` if the
 /// baseline does not have the figure.
@@ -282,23 +205,6 @@ pub(super) fn telling<'a>(gates: &'a [FigureGate], runs: [&Recording; 2]) -> Vec
     gates.iter().filter(is_telling).collect()
 }
 
-/// Whether chance alone can exceed the tolerance of this hit ratio, because the baseline is a single run with random evictions.
-pub fn lacks_repetitions(gate: &FigureGate, baseline: &Recording) -> bool {
-    let mut variants = baseline.variants.iter();
-    let has_evicted_once = variants.any(|variant| {
-        variant.label == gate.gate.variant
-            && variant.repetitions.len() == 1
-            && Selector::Run(RunMeasure::EvictedKeys).value(variant) > Some(0.0)
-    });
-    matches!(
-        gate.figure.metric,
-        AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)
-    ) && has_evicted_once
-        && gate.allowed.beside(gate.gate.baseline) > 0.0
-        && !is_simulated(baseline)
-        && nondeterminism_reason(baseline).is_some()
-}
-
 /// Whether `metric` is the optimal hit ratio, and was computed for caches of different sizes.
 fn is_of_other_size(metric: AnyMetric, before: &Repetition, now: &Repetition) -> bool {
     let AnyMetric::Phase(phase, _, PhaseMeasure::IdealHitRatio) = metric else {
@@ -311,6 +217,8 @@ fn is_of_other_size(metric: AnyMetric, before: &Repetition, now: &Repetition) ->
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::metric::RunMeasure;
+    use cachebench_model::plan::{ClockKind, Target};
     use cachebench_model::recording::fixture::{self, zipf_read};
     use cachebench_model::recording::packed_columns::{pack_bits, unpack_bits};
 
@@ -328,9 +236,9 @@ mod tests {
         candidate: &Recording,
         tolerances: &[Allowance],
     ) -> Vec<ExactGate> {
-        let gates = compare(baseline, candidate, tolerances);
-        let sorted = main_first(&gates).into_iter();
-        sorted.map(|compared| compared.gate.clone()).collect()
+        let mut gates = compare(baseline, candidate, tolerances);
+        gates.sort_by_key(|compared| !compared.figure.is_main());
+        gates.into_iter().map(|compared| compared.gate).collect()
     }
 
     fn tolerance(name: &str, most: f64) -> Allowance {
@@ -474,8 +382,7 @@ mod tests {
     fn parallel_phases_do_not_repeat_exactly() {
         let text = "target: { embedded: { clock: virtual } }\nkeys: 9\nphases: [ parallel: [read, flood] ]";
         let experiment = cachebench_workload::parse(text).unwrap();
-        let reason = nondeterminism_reason_of_plan(&experiment).unwrap();
-        assert!(reason.contains("runs in parallel"), "{reason}");
+        assert!(!is_deterministic(experiment.first()));
     }
 
     /// Tests each metric once with a better and once with a worse value.
@@ -587,20 +494,15 @@ mod tests {
         );
         let tolerance = tolerance("evicted_keys", 10.0);
         assert!(compared(&real, &real, &[tolerance]).contains(&"server.evicted_keys".to_owned()));
-        assert!(
-            nondeterminism_reason(&real)
-                .unwrap()
-                .contains("virtual clock")
-        );
+        assert!(!repeat_exactly(&real, &real));
     }
 
     #[test]
-    fn the_reason_names_the_phase() {
-        let mut recording = zipf_read();
-        recording.experiment =
-            cachebench_workload::parse("keys: { count: 9 }\nphases: [{ save: { clients: 4 } }]\n")
-                .unwrap();
-        let why = nondeterminism_reason(&recording).unwrap();
-        assert!(why.starts_with("phase `save` has 4 clients"), "{why}");
+    fn several_clients_do_not_repeat_exactly() {
+        let text =
+            "target: { embedded: { clock: virtual } }\nkeys: 9\nphases: [save: { clients: 4 }]";
+        assert!(!is_deterministic(
+            cachebench_workload::parse(text).unwrap().first()
+        ));
     }
 }

@@ -1,8 +1,10 @@
 //! Evaluates the expectations of a workload, such as `read.hit_ratio > 90%`.
 
+use crate::problems::{self, Problem, warmth};
+use crate::verdict::Passage;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::Side;
-use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation, Plan};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Recording, VariantRecord, Verdict};
@@ -10,6 +12,58 @@ use cachebench_model::recording::warm_start::HitRange;
 
 /// Relative difference up to which two numbers count as equal, because sums have rounding errors.
 const TOLERANCE: f64 = 1e-9;
+
+/// Evaluates all expectations of `recording`.
+pub fn judge(recording: &mut Recording) {
+    recording.expectations = verdicts(&recording.experiment, &recording.variants);
+    withdraw_unknown(recording);
+}
+
+/// Marks the expectations as not met whose metrics a problem has spoiled. Call this whenever a recording has gained problems.
+pub fn withdraw_unknown(recording: &mut Recording) {
+    for index in 0..recording.expectations.len() {
+        recording.expectations[index].held &=
+            spoiler(recording, &recording.expectations[index]).is_none();
+    }
+}
+
+/// Returns the problem that keeps the expectation of `verdict` from being met, although its measured values compare as it asks.
+pub fn spoiler<'a>(recording: &'a Recording, verdict: &Verdict) -> Option<Problem<'a>> {
+    let (expectation, variant) = origin(recording, verdict)?;
+    let plan = recording.first_plan();
+    let measured = [verdict.left?, verdict.right?];
+    if !holds(measured[0], expectation.comparison, measured[1]) {
+        return None;
+    }
+    let metrics = expectation
+        .sides
+        .map(|side| Selector::of(plan, side.metric()?));
+    let [left, right] = [0, 1].map(|side| {
+        metrics[side]
+            .and_then(|metric| warmth::worse_when_warm(variant, metric))
+            .unwrap_or(measured[side])
+    });
+    let index = recording.experiment.index_of(&variant.label)?;
+    let not_warm =
+        warmth::problem((index, variant)).filter(|_| !holds(left, expectation.comparison, right));
+    not_warm.or_else(|| {
+        metrics
+            .into_iter()
+            .flatten()
+            .find_map(|metric| problems::spoiler(recording, variant, metric))
+    })
+}
+
+/// An expectation that was not met is inconclusive if another run might meet it.
+pub fn passage(recording: &Recording, verdict: &Verdict) -> Passage {
+    if verdict.held {
+        return Passage::Passed;
+    }
+    let is_spoiled = matches!(spoiler(recording, verdict), Some(Problem::Warned { .. }));
+    Passage::failed_unless(
+        is_spoiled || recording.is_inconclusive(verdict) || is_of_batches(recording, verdict),
+    )
+}
 
 /// Returns for each expectation and variant whether the expectation is met, in the order of the workload.
 #[must_use]
@@ -54,6 +108,7 @@ pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) 
     }
     let held = is_met(left, right);
     let held = held && super::failed_latency::missed(plan, expectation, variant).is_none();
+    let held = held && slowest_recovery(plan, expectation, variant).is_none();
     let held = held && open_range(plan, expectation, variant).is_none();
     let held = held && !super::batched_latency::is_flattered(expectation, variant, [left, right]);
     Verdict {
@@ -65,32 +120,56 @@ pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) 
     }
 }
 
+/// Each outage must meet a limit for the recovery, and not only their mean. Returns the longest recovery if it misses that limit.
+pub fn slowest_recovery(
+    plan: &Plan,
+    expectation: &Expectation,
+    variant: &VariantRecord,
+) -> Option<f64> {
+    let [Side::Metric(metric), Side::Number(limit)] = expectation.sides else {
+        return None;
+    };
+    let is_limit = metric.definition().topic == Topic::Recovery
+        && matches!(
+            expectation.comparison,
+            Comparison::Less | Comparison::AtMost
+        );
+    let selector = Selector::of(plan, metric).filter(|_| is_limit)?;
+    let times = variant
+        .repetitions
+        .iter()
+        .filter_map(|repetition| selector.of_repetition(repetition));
+    times
+        .reduce(f64::max)
+        .filter(|slowest| !holds(*slowest, expectation.comparison, limit))
+}
+
 /// Whether the expectation of `verdict` was missed only by whole batches, which says nothing about single commands.
 pub fn is_of_batches(recording: &Recording, verdict: &Verdict) -> bool {
-    let (expectation, variant) = origin(recording, verdict);
-    expectation
-        .zip(variant)
-        .is_some_and(|(expectation, variant)| {
-            super::batched_latency::is_inconclusive(
-                recording.first_plan(),
-                expectation,
-                variant,
-                verdict,
-            )
-        })
+    origin(recording, verdict).is_some_and(|(expectation, variant)| {
+        super::batched_latency::is_inconclusive(
+            recording.first_plan(),
+            expectation,
+            variant,
+            verdict,
+        )
+    })
 }
 
 /// The expectation that a verdict is about, and the variant on which it was checked.
 pub fn origin<'a>(
     recording: &'a Recording,
     verdict: &Verdict,
-) -> (Option<&'a Expectation>, Option<&'a VariantRecord>) {
-    let (mut all, mut variants) = (
-        recording.first_plan().expect.iter(),
-        recording.variants.iter(),
-    );
-    let variant = variants.find(|one| one.label == verdict.variant);
-    (all.find(|one| one.text == verdict.text), variant)
+) -> Option<(&'a Expectation, &'a VariantRecord)> {
+    let variant = recording
+        .variants
+        .iter()
+        .find(|variant| variant.label == verdict.variant)?;
+    let mut expected = recording.plan_of(&variant.label).expect.iter();
+    Some((
+        expected.find(|expectation| expectation.text == verdict.text)?,
+        variant,
+    ))
 }
 
 /// Whether `expectation` is about the time until a goal that `variant` never reached. A verdict cannot store an infinite time.

@@ -210,7 +210,7 @@ impl Figure {
     }
 
     /// Whether a gate always shows the figure, and not only if it has changed.
-    pub(crate) fn is_main(&self) -> bool {
+    pub fn is_main(&self) -> bool {
         use RunMeasure::{BytesPerKey, EvictedKeys, GroupSurvivors, Survivors};
         matches!(
             self.metric,

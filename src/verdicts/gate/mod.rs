@@ -1,8 +1,8 @@
 //! Decides gates from recordings and A/B measurements. The code here does no I/O.
 //!
 //! [`expectations`] evaluates conditions of the workload and the command line, [`comparable`] decides which recordings
-//! can be compared, [`exact`] compares metrics with a baseline, [`failures`] and [`unanswered`] check for errors and
-//! missing replies, and [`ab`] decides A/B tests. [`checks`] collects all of them for the verdict.
+//! can be compared, [`exact`] compares metrics with a baseline, [`failures`] decides which
+//! failures count, and [`ab`] decides A/B tests. [`checks`] collects all of them for the verdict.
 //!
 //! Latency and throughput are compared with a stored run only on request: two identical servers measured one after the other on
 //! the same machine differ by 15 % (standard deviation of the log ratio), so a third of such gates would fail without
@@ -29,8 +29,6 @@ pub mod settings;
 pub mod side_by_side;
 mod side_effects;
 pub mod traces;
-pub mod unanswered;
-mod unverified;
 pub mod warm_up;
 
 pub use ab_result::{AbResult, CacheFigures, Replayed};
@@ -43,5 +41,5 @@ pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
     for plan in recording.experiment.plans_mut() {
         plan.expect.extend_from_slice(objectives);
     }
-    recording.expectations = expectations::verdicts(&recording.experiment, &recording.variants);
+    expectations::judge(recording);
 }

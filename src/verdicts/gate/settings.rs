@@ -3,59 +3,83 @@
 use cachebench_model::plan::Experiment;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::comparable::{self, Aspect, Difference, difference, matching_variants};
+use super::comparable::{self, Aspect, Difference, difference, differing, matching_variants};
 use super::exact::SAMPLE;
 use super::{AbResult, changes};
 use cachebench_model::plan::{Capacity, Directive, Plan};
-use cachebench_model::recording::records::{Recording, Server};
+use cachebench_model::recording::records::{Recording, Server, VariantRecord};
 use cachebench_support::lists::distinct;
 
 const MAXMEMORY: &str = "maxmemory";
-const CALIBRATED: &str = " (calibrated)";
 /// Stands for a directive that one side did not set, and whose value the recording does not have.
 const NOT_SET: &str = "(default)";
 
-/// The differences between two recordings. That of the machine is left out, because speed is not compared.
-pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
+/// Returns all differences between two recordings: the directives first, then the workload, the server and the machine.
+pub fn differences(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
     let mut found = Vec::new();
+    let mut of_servers = Vec::new();
     for (first, other) in matching_variants(baseline, candidate) {
-        let [before, now] = [(baseline, first), (candidate, other)].map(|(one, index)| {
-            let variant = &one.variants[index];
-            let mut all = directives(
-                one.server_of(&variant.label),
-                one.plan_of(&variant.label),
-                &variant.directives,
-            );
-            let first = variant.repetitions.first();
-            all.extend(
-                first.map(|first| (MAXMEMORY.to_owned(), first.maxmemory_bytes.to_string())),
-            );
-            let share = first.and_then(|first| first.key_share);
-            all.extend(share.map(|share| (SAMPLE.to_owned(), format!("{}%", 100.0 * share))));
-            all
-        });
-        let variables = changed_variables(
-            baseline.experiment.plan(first),
-            candidate.experiment.plan(other),
-        );
-        found.extend(differing(&before, &now).into_iter().chain(variables));
-    }
-    let mut found = distinct(found);
-    if matches!(candidate.first_plan().capacity, Capacity::Keys(_)) {
-        let limits = found.iter_mut().filter(|one| one.what == MAXMEMORY);
-        limits.for_each(|one| one.what.push_str(CALIBRATED));
+        let sides = [
+            (baseline, &baseline.variants[first]),
+            (candidate, &candidate.variants[other]),
+        ];
+        let plans = sides.map(|(run, variant)| run.plan_of(&variant.label));
+        let [before, now] = sides.map(|(run, variant)| configuration(run, variant));
+        found.extend(of_configurations(&before, &now, plans));
+        let [before, now] = sides.map(|(run, variant)| server(run, variant));
+        of_servers.extend(differing(before, now));
     }
     found.extend(changes::described(baseline, candidate));
-    let unjudged = changes::others(&baseline.experiment, &candidate.experiment);
-    let others = comparable::differences(baseline, candidate).into_iter();
-    found.extend(others.filter(|one| match one.aspect {
-        Aspect::Configuration | Aspect::Machine => false,
-        Aspect::Workload => {
-            one.what == comparable::RUNS || unjudged.iter().any(|other| other.what == one.what)
-        }
-        _ => one.what != comparable::CORE,
-    }));
-    found
+    found.extend(changes::others(&baseline.experiment, &candidate.experiment));
+    distinct(
+        found
+            .into_iter()
+            .chain(of_servers)
+            .chain(comparable::of_machines(baseline, candidate)),
+    )
+}
+
+fn configuration(run: &Recording, variant: &VariantRecord) -> BTreeMap<String, String> {
+    let mut all = directives(
+        run.server_of(&variant.label),
+        run.plan_of(&variant.label),
+        &variant.directives,
+    );
+    if let Some(first) = variant.repetitions.first() {
+        all.insert(MAXMEMORY.to_owned(), first.maxmemory_bytes.to_string());
+        all.extend(
+            first
+                .key_share
+                .map(|share| (SAMPLE.to_owned(), format!("{}%", 100.0 * share))),
+        );
+    }
+    all
+}
+
+fn server(run: &Recording, variant: &VariantRecord) -> [(Aspect, &'static str, String); 5] {
+    let server = run.server_of(&variant.label);
+    let plan = run.plan_of(&variant.label);
+    let clock = match plan.nominal_rate {
+        Some(rate) => format!("{}, {rate} requests per virtual second", server.clock),
+        None => server.clock.clone(),
+    };
+    // The address of a target does not show that it leads to several nodes, whose memory is added up.
+    let has_nodes = plan.target.is_cluster()
+        || variant
+            .repetitions
+            .iter()
+            .any(|repetition| repetition.cluster.is_some());
+    [
+        (
+            Aspect::Server,
+            "topology",
+            if has_nodes { "cluster" } else { "no cluster" }.to_owned(),
+        ),
+        (Aspect::Server, "target", server.target.clone()),
+        (Aspect::Server, "server", server.product()),
+        (Aspect::Server, "clock", clock),
+        (Aspect::Tool, "version", run.cachebench.clone()),
+    ]
 }
 
 /// Whether the user has changed a setting between two recordings.
@@ -69,30 +93,11 @@ pub fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
                 .is_some_and(|rate| Some(rate) != now.nominal_rate)
 }
 
-/// The settings that the user has changed between two recordings. Releases differ in what they calibrate, assume and note down, so that
-/// does not count.
+/// The settings that the user has changed between two recordings.
 pub fn changed(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
-    let is_given = |name: &str| {
-        let plans = baseline
-            .experiment
-            .plans()
-            .chain(candidate.experiment.plans());
-        plans
-            .flat_map(|plan| &plan.directives)
-            .any(|directive| directive.name == name)
-    };
-    let is_chosen = |one: &Difference| match one.aspect {
-        Aspect::Configuration => {
-            is_given(&one.what)
-                || !one.what.ends_with(CALIBRATED) && one.first != NOT_SET && one.other != NOT_SET
-        }
-        Aspect::Workload | Aspect::Seed | Aspect::Client => true,
-        Aspect::Server | Aspect::Machine | Aspect::Tool => false,
-    };
-    of_recordings(baseline, candidate)
-        .into_iter()
-        .filter(is_chosen)
-        .collect()
+    let mut found = differences(baseline, candidate);
+    found.retain(|difference| difference.is_chosen);
+    found
 }
 
 /// The differences between the servers of an A/B test, which have these plans.
@@ -109,21 +114,9 @@ pub fn of_contest(
         let variant = experiment.variant(&contest.variant);
         directives(server, &variant.plan, &variant.directives)
     });
-    let mut found = differing(&before, &now);
-    found.extend(changed_variables(baseline.first(), candidate.first()));
+    let mut found = of_configurations(&before, &now, [baseline.first(), candidate.first()]);
     found.extend(comparable::plan_differences(baseline, candidate));
     found
-}
-
-fn changed_variables<'a>(before: &'a Plan, now: &'a Plan) -> impl Iterator<Item = Difference> {
-    let names = before.spawn_command.changed_variables(&now.spawn_command);
-    names.map(|name| {
-        difference(
-            Aspect::Configuration,
-            name,
-            ["(one value)", "(another value)"],
-        )
-    })
 }
 
 /// The directives of a variant. The server has reported some of them, but only for the first variant.
@@ -138,23 +131,46 @@ fn directives(server: &Server, plan: &Plan, of_variant: &[Directive]) -> BTreeMa
     all
 }
 
-fn differing(before: &BTreeMap<String, String>, now: &BTreeMap<String, String>) -> Vec<Difference> {
+fn of_configurations(
+    before: &BTreeMap<String, String>,
+    now: &BTreeMap<String, String>,
+    plans: [&Plan; 2],
+) -> Vec<Difference> {
     let names: BTreeSet<&String> = before.keys().chain(now.keys()).collect();
-    let shown = |value: Option<&String>| match value.map(String::as_str) {
-        None => NOT_SET.to_owned(),
-        Some("") => "\"\"".to_owned(),
-        Some(value) => value.to_owned(),
-    };
-    let names = names
+    let mut found = Vec::new();
+    for name in names
         .into_iter()
-        .filter(|name| before.get(*name) != now.get(*name));
-    names
-        .map(|name| {
-            difference(
-                Aspect::Configuration,
-                name,
-                [before, now].map(|side| shown(side.get(name))),
-            )
-        })
-        .collect()
+        .filter(|name| before.get(*name) != now.get(*name))
+    {
+        let values = [before, now].map(|side| side.get(name).map(String::as_str));
+        let is_calibrated = name == MAXMEMORY && matches!(plans[1].capacity, Capacity::Keys(_));
+        let what = if is_calibrated {
+            "maxmemory (calibrated)"
+        } else {
+            name
+        };
+        let shown = values.map(|value| match value {
+            None => NOT_SET,
+            Some("") => "\"\"",
+            Some(value) => value,
+        });
+        found.push(Difference {
+            is_chosen: !is_calibrated
+                && (!values.contains(&None)
+                    || plans.iter().any(|plan| plan.directive(name).is_some())),
+            ..difference(Aspect::Configuration, what, shown)
+        });
+    }
+    let variables = plans[0]
+        .spawn_command
+        .changed_variables(&plans[1].spawn_command);
+    found.extend(variables.map(|name| Difference {
+        is_chosen: true,
+        ..difference(
+            Aspect::Configuration,
+            name,
+            ["(one value)", "(another value)"],
+        )
+    }));
+    found
 }

@@ -58,37 +58,19 @@ pub(super) fn skips_figure(plan: &Plan, figure: &Figure, allowances: &[Allowance
     })
 }
 
-/// The phase to which an objective for the hits of all phases was applied. Its text then begins with it: `warm: hit_ratio > 80%`.
-fn implied_phase<'a>(plan: &'a Plan, objective: &Expectation) -> Option<&'a Phase> {
-    let (name, _) = objective.text.split_once(": ")?;
-    objective
-        .metrics()
-        .filter_map(|metric| reading_phase(plan, metric))
-        .find(|phase| phase.name == name)
-}
-
-/// The warm-ups whose hits were not judged, although a comparison or an objective has judged those of all other phases.
+/// The warm-ups whose hits were not judged, although a comparison or an objective has judged those of another phase.
 pub fn unjudged<'a>(plan: &'a Plan, gates: &[FigureGate]) -> Vec<&'a str> {
-    let mut judged: Vec<&Phase> = gates
-        .iter()
-        .filter_map(|gate| reading_phase(plan, gate.figure.metric))
-        .collect();
-    if judged.is_empty()
-        && plan
-            .expect
-            .iter()
-            .all(|objective| implied_phase(plan, objective).is_none())
-    {
-        return Vec::new();
-    }
     let expected = plan.expect.iter().flat_map(Expectation::metrics);
-    judged.extend(expected.filter_map(|metric| reading_phase(plan, metric)));
+    let metrics = gates.iter().map(|gate| gate.figure.metric).chain(expected);
+    let judged: Vec<_> = metrics
+        .filter_map(|metric| Some(&reading_phase(plan, metric)?.name))
+        .collect();
     let warm_ups = plan
         .phases
         .iter()
         .filter(|phase| is_exempt(plan, phase) && reads(phase));
     warm_ups
+        .filter(|phase| !judged.is_empty() && !judged.contains(&&phase.name))
         .map(|phase| phase.name.as_str())
-        .filter(|name| judged.iter().all(|phase| phase.name != *name))
         .collect()
 }

@@ -255,6 +255,6 @@ fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     application
         .events
         .retain(|event| !event.action.stops_cache());
-    let [_, ignored] = Plan::NO_EVENTS;
-    plan.warnings.push(format!("{ignored} that stop the cache or start it again, because that is only possible with the embedded server"));
+    let warning = "the run ignores the events that stop the cache or start it again, because that is only possible with the embedded server";
+    plan.ignored_events = Some(warning.to_owned());
 }

@@ -139,8 +139,8 @@ pub(super) fn events(
     let nodes = match Nodes::of(target, servers) {
         Some(nodes) => nodes,
         _ if cx.target.is_some() => {
-            let [ignored, _] = cachebench_model::plan::Plan::NO_EVENTS;
-            cx.warn(format!("{ignored} of the workload, because they need a cluster; to run them, write --target embedded-cluster"));
+            let warning = "the run ignores the `events` of the workload, because they need a cluster; to run them, write --target embedded-cluster";
+            cx.ignored_events.replace(Some(warning.to_owned()));
             return Vec::new();
         }
         _ => {

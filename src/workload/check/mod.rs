@@ -72,6 +72,8 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         seed: workload.seed.value().0,
         survival: survival::survival(workload, &keys, cx),
         following: Default::default(),
+        ignored_events: None,
+        unchecked_writes: None,
         keys: keys.with_prefix(&prefix),
         target,
         nominal_rate: None,
@@ -160,6 +162,7 @@ fn complete(
     traffic.check(plan, cx);
     check_against_target(plan, workload, cx);
     plan.ignored_settings = cx.warnings.take();
+    plan.ignored_events = plan.ignored_events.take().or(cx.ignored_events.take());
 }
 
 /// Reports the settings of a complete plan that do not fit its target or each other.

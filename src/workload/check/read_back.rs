@@ -42,10 +42,11 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         (Err(why), Some(span)) => {
             cx.report(span, format!("lost writes cannot be found: {why}"));
         }
-        (Err(why), None) => plan.warnings.push(format!(
-            "{}: {why}, or write read_back: false to remove this warning",
-            Plan::NO_READ_BACK
-        )),
+        (Err(why), None) => {
+            plan.unchecked_writes = Some(format!(
+                "the run does not look for lost writes: {why}, or write read_back: false to remove this warning"
+            ));
+        }
     }
 }
 

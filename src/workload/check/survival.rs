@@ -25,6 +25,7 @@ pub(super) fn survival(workload: &Workload, keys: &Keys, cx: &Context<'_>) -> Su
     let spaces = keys.spaces.iter().map(|space| Group {
         name: space.name.clone(),
         keys: space.keys.clone(),
+        was_read: None,
     });
     let mut groups: Vec<Group> = spaces.collect();
     if let Some(survival) = settings(workload) {
@@ -63,6 +64,7 @@ fn group(
             return Some(Group {
                 name: name.clone(),
                 keys: range.map_or(0..1, |(range, span)| keys.resolve(range, &[], span, cx)),
+                was_read: None,
             });
         }
         Err(message) => message,

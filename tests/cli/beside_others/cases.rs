@@ -251,7 +251,7 @@ fn small_timed_runs_and_pings_just_work() {
 }
 
 #[test]
-fn evictions_by_the_owner_are_told_first() {
+fn evictions_by_the_owner_are_the_risk_of_a_run() {
     let Some(shared) = redis(8 * MIB) else { return };
     let server = &shared.nodes[0];
     let place = Place::with("keys: { count: 10 }\nphases: [ read: { rate: 50/s, for: 1h } ]");
@@ -281,10 +281,7 @@ fn evictions_by_the_owner_are_told_first() {
         .split_whitespace()
         .collect::<Vec<_>>()
         .join(" ");
-    let answer = text
-        .find("applications' keys may be among them")
-        .expect(&text);
-    assert!(answer < text.find("The hit ratio").expect(&text), "{text}");
+    assert!(text.contains("risk: Keys of others may be lost"), "{text}");
     let evicted = cachebench_model::stats::format::count(server.info("evicted_keys"));
     assert!(
         text.contains(&format!("evicted {evicted} keys during the run")),

@@ -213,7 +213,7 @@ phases:
 }
 
 #[test]
-fn a_simulated_memcached_counts_the_bytes_of_its_items_like_a_real_one() {
+fn a_real_memcached_counts_its_pages_and_a_simulated_one_its_items() {
     if program_or_skip("memcached", "the simulation of memcached").is_none() {
         return;
     }
@@ -232,13 +232,13 @@ answer: server.used_memory"#,
         });
         peaks.collect()
     };
-    for command in ["run", "simulate"] {
-        let ending = place.must_end(0, &format!("{command} workload.yaml --out {command}"));
-        assert_eq!(peaks(command), [1000 * (20 + 330 + 59)], "{command}");
-        let words: Vec<_> = ending.stdout.split_whitespace().collect();
-        let told = words.join(" ");
-        assert!(told.contains("memcached needs more"), "{told}");
-    }
+    // The items fit into one page of 1 MiB, and the hash table begins with 2^16 pointers.
+    place.must_end(0, "run workload.yaml --out run");
+    assert_eq!(peaks("run"), [(1 << 20) + (8 << 16)]);
+    let ending = place.must_end(0, "simulate workload.yaml --out simulated");
+    assert_eq!(peaks("simulated"), [1000 * (20 + 330 + 59)]);
+    let told = ending.stdout.replace('\n', " ");
+    assert!(told.contains("memcached needs more"), "{told}");
 
     let line = "simulate workload.yaml --policy lru,arc,allkeys-lru --out policies";
     place.must_end(0, line);

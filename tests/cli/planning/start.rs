@@ -256,18 +256,27 @@ fn a_fill_writes_keys_with_a_part_of_their_ttl() {
     let with = |fill: &str| {
         let text = format!(
             "keys: {{ a: {{ ttl: 100s, operations: lookup, classes: [{{ count: 2000, rate: 40/s }}, {{ new: 0.01/s }}] }} }}\n\
-             phases: [ traffic: {{ fill: {fill} }}, traffic: {{ name: then, for: 100s, rate: closed }} ]\n\
-             expect: [then.hit_ratio > 28%, then.hit_ratio < 35%]"
+             phases: [ traffic: {{ fill: {fill} }}, traffic: {{ name: then, for: 100s, rate: closed }} ]"
         );
         save(&place, "fill.yaml", text);
     };
     // These writes reach 63% of the keys, which then stay for half of the phase.
     with("{ a: [2000, 0] }");
-    place.must_end(0, "run fill.yaml --out run");
-    place.must_end(
-        0,
-        "simulate fill.yaml --capacity 10000 --policy lru --out simulated",
-    );
+    for line in [
+        "run fill.yaml",
+        "simulate fill.yaml --capacity 10000 --policy lru",
+    ] {
+        let output = place.must_end(0, &format!("{line} --output-format json"));
+        let json: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
+        let metrics = json["metrics"]
+            .as_object()
+            .unwrap()
+            .values()
+            .next()
+            .unwrap();
+        let hit_ratio = metrics["then.hit_ratio"].as_f64().unwrap();
+        assert!((0.28..0.35).contains(&hit_ratio), "{line}: {hit_ratio}");
+    }
     for (fill, words) in [
         ("{ b: [1] }", "key space"),
         ("{ a: [1] }", "one number for each class"),

@@ -67,6 +67,46 @@ fn a_lost_ttl_fails_although_the_tests_delete_their_keys() {
 }
 
 #[test]
+fn an_effect_that_is_gone_fails_whichever_command_had_it() {
+    let logins = each(0..10, "SET login:# a EX 600");
+    let tokens =
+        "HSET tokens:# a 1; HEXPIRE tokens:# 60 FIELDS 1 a; HGET tokens:# a; EXPIRE tokens:# 600";
+    let versions = each(0..10, "SET version:# 1 EX 600; GET version:#");
+    for (start, before, now, sentence) in [
+        (
+            logins.as_str(),
+            "GETEX login:# EX 600",
+            "GET login:#",
+            "`login:*` is no longer given a new TTL with GETEX",
+        ),
+        (
+            &logins,
+            "GET login:#; EXPIRE login:# 600",
+            "GET login:#",
+            "`login:*` is no longer given a new TTL with EXPIRE",
+        ),
+        (
+            "",
+            tokens,
+            &tokens.replace(" HEXPIRE tokens:# 60 FIELDS 1 a;", ""),
+            "`tokens:*` is no longer given TTLs for its fields with HEXPIRE",
+        ),
+        (
+            &versions,
+            "INCR version:#; GET version:#",
+            "GET version:#",
+            "`version:*` is no longer updated with INCR",
+        ),
+    ] {
+        let [before, now] = [before, now].map(|commands| start.to_owned() + &each(0..10, commands));
+        gate(&before, &now, 3, &[sentence]);
+    }
+    let [before, now] = ["EXPIRE login:# 600", "PEXPIRE login:# 600000"]
+        .map(|renewal| logins.clone() + &each(0..10, &format!("GET login:#; {renewal}")));
+    gate(&before, &now, 0, &[]);
+}
+
+#[test]
 fn regressions_are_named() {
     for (old, new, sentence) in [
         (

@@ -147,3 +147,20 @@ fn a_known_error_may_not_replace_successes() {
         &["`n:*`: commands fail with ERR"],
     );
 }
+
+/// Three requests overlap on one connection, so their single GETs travel together and look like pipelines.
+#[test]
+fn a_loop_in_the_place_of_an_mget_fails_on_a_shared_connection() {
+    let mget = format!("MGET{},", " price:#".repeat(6));
+    let before = format!("{mget};{};{};", mget.repeat(2), mget.repeat(3)).repeat(10);
+    let now = [1, 2, 3, 3, 3, 3, 2, 1]
+        .map(|width| "GET price:#,".repeat(width) + ";")
+        .concat()
+        .repeat(20);
+    gate(
+        &before,
+        &now,
+        3,
+        &["`price:*`: 6 GETs in a row where there was one MGET"],
+    );
+}

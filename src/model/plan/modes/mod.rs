@@ -108,6 +108,17 @@ impl Mode {
         all
     }
 
+    /// That of the [`Self::warnings`] which says that the events of `plan` are left out.
+    pub fn warning_about_events(self, plan: &Plan) -> Option<String> {
+        self.decisions(plan)
+            .find_map(|(decision, used)| match decision {
+                Decision::Warns(text) if used.setting.name == table::EVENTS.name => {
+                    Some(format!("{} {text}", used.setting.name))
+                }
+                _ => None,
+            })
+    }
+
     fn decisions(self, plan: &Plan) -> impl Iterator<Item = (Decision, uses::Use)> {
         // The other phases of a workload with a search run as usual.
         let concerns = move |phase: usize| {

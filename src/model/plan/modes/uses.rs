@@ -46,7 +46,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         following, survival_csv, key_statistics, repeat, expect, stop_if,
         // These are findings about the workload, and no settings.
         spawns_with_password: _,
-        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, outside_files: _, has_early_elements: _,
+        has_traces_with_replies: _, ignored_settings: _, warnings: _, ignored_events: _, unchecked_writes: _, unknown_settings: _, outside_files: _, has_early_elements: _,
     } = plan;
     let mut uses = Uses::default();
     uses.always(&row::TITLES, (name, question, labels, answer));

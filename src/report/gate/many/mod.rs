@@ -13,7 +13,9 @@ use serde::{Deserialize, Serialize};
 use super::{Explained, ab_summary};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_verdicts::gate::ab::{AbMetric, Verdict};
+use cachebench_verdicts::difference::Difference;
+use cachebench_verdicts::gate::ab::AbMetric;
+use cachebench_verdicts::gate::exact::FigureGate;
 pub use cachebench_verdicts::verdict::Ending;
 
 /// The name and version of the JSON format.
@@ -126,31 +128,29 @@ impl Change {
                 .iter()
                 .find(|finding| finding.metric == *metric)
         });
-        let finding = findings.min_by_key(|finding| judgement.of(finding) != Verdict::Worse)?;
-        let is_more_better = matches!(finding.metric, AbMetric::Throughput | AbMetric::HitRatio);
+        let finding = findings.min_by_key(|finding| judgement.of(finding) != Difference::Worse)?;
         finding.change.is_finite().then(|| Self {
             metric: finding.metric.title().to_owned(),
             relative: finding.change,
             interval: finding
                 .interval
                 .filter(|ends| ends.iter().all(|end| end.is_finite())),
-            worse_by: if is_more_better {
-                -finding.change
-            } else {
-                finding.change
-            },
+            worse_by: finding
+                .metric
+                .definition()
+                .better
+                .worse_by(0.0, finding.change),
         })
     }
 
     fn of_baseline(verdict: &Explained) -> Option<Self> {
         let changes = verdict
-            .exact
+            .rows
             .iter()
-            .zip(&verdict.exact_titles)
-            .filter(|(gate, _)| gate.baseline > 0.0)
-            .filter_map(|(gate, title)| {
+            .filter(|row| row.gate.baseline > 0.0)
+            .filter_map(|FigureGate { gate, figure, .. }| {
                 let change = Self {
-                    metric: title.clone(),
+                    metric: figure.title.clone(),
                     relative: gate.candidate? / gate.baseline - 1.0,
                     interval: None,
                     worse_by: gate.worse_by / gate.baseline,

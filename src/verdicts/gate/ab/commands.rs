@@ -7,7 +7,7 @@ use super::estimate::{estimate, of_medians};
 use super::judgement::{Finding, decide};
 use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
-use crate::gate::ab::Verdict;
+use crate::difference::Difference;
 
 /// The least tolerance for the median latency of a command.
 const LATENCY_MIN: Amount = Amount::Relative(0.1);
@@ -53,9 +53,10 @@ pub(super) fn compare(pairs: &[Samples], rules: &Rules) -> Vec<CommandFinding> {
                 &of_command(pairs, index, |pair| pair.again.as_ref()),
                 rules,
             );
-            if again.is_some_and(|again| matches!(again.verdict, Verdict::Worse | Verdict::Better))
-            {
-                found.verdict = Verdict::CannotTell;
+            if again.is_some_and(|again| {
+                matches!(again.verdict, Difference::Worse | Difference::Better)
+            }) {
+                found.verdict = Difference::INCONCLUSIVE;
             }
             Some(found)
         };
@@ -74,7 +75,7 @@ pub(super) fn compare(pairs: &[Samples], rules: &Rules) -> Vec<CommandFinding> {
         .collect();
     let stands_out = |finding: &Finding| {
         let mut others = all.iter().filter(|other| other.metric == finding.metric);
-        finding.verdict == Verdict::Worse
+        finding.verdict == Difference::Worse
             && others.any(|other| {
                 1.0 + finding.change > (1.0 + other.change) * (1.0 + LATENCY_MIN.share_of(1.0))
             })

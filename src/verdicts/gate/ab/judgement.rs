@@ -1,7 +1,6 @@
 //! Turns the estimates of an A/B test into verdicts.
 
 use schemars::JsonSchema;
-use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
 
 use super::commands::{self, CommandFinding};
@@ -10,12 +9,12 @@ use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
 use super::stalls;
 use crate::difference::{self, Difference, Evidence, Probabilities};
-use crate::gate::ab::{ALPHA, Fitness, Verdict};
+use crate::gate::ab::{ALPHA, Fitness};
 use crate::verdict::Passage;
 use cachebench_model::plan::Better;
 
 /// The change of a metric from the baseline to another server. Changes are relative: 0.05 means 5 % more.
-#[derive(Debug, Clone, PartialEq, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Finding {
     /// The compared metric.
     pub metric: AbMetric,
@@ -28,52 +27,57 @@ pub struct Finding {
     /// The confidence level of the verdict.
     pub level: f64,
     /// The accepted change for the worse.
-    #[schemars(with = "ToleranceFields")]
-    pub tolerance: Amount,
-    /// The verdict on the change, whether or not the machine is too noisy for it.
-    pub verdict: Verdict,
+    pub tolerance: Tolerance,
+    /// The verdict on the change, whether or not the machine is too noisy for it: `worse`, `same`, `better` or `cannot_tell`.
+    #[serde(serialize_with = "verdict_name")]
+    #[schemars(with = "String", extend("enum" = ["worse", "same", "better", "cannot_tell"]))]
+    pub verdict: Difference,
     /// The smallest relative regression that could have been detected.
     pub smallest_shown: f64,
 }
 
-/// How much worse a metric may be. A tolerance of memory always has `relative`.
-#[derive(Serialize, JsonSchema)]
-#[serde(untagged)]
-enum ToleranceFields {
-    One(Amount),
-    Both {
-        /// In bytes.
-        absolute: f64,
-        /// The same as a share of the baseline's value; null if that is unknown.
-        relative: Option<f64>,
-    },
+/// How much worse a metric may be.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "AbTolerance")]
+pub struct Tolerance {
+    /// In the unit of the metric; absent if the tolerance is a share.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub absolute: Option<f64>,
+    /// As a share of the baseline's value.
+    pub relative: f64,
 }
 
-impl Serialize for Finding {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        #[rustfmt::skip]
-        let Self { metric, values, change, interval, level, tolerance, verdict, smallest_shown } = self;
-        // The default for memory is absolute only on small servers, which a script cannot foresee.
-        let tolerance = match (metric, *tolerance) {
-            (AbMetric::Memory | AbMetric::ResidentMemory, Amount::Absolute(absolute)) => {
-                ToleranceFields::Both {
-                    absolute,
-                    relative: values.map(|[baseline, _]| tolerance.share_of(baseline)),
-                }
-            }
-            (_, amount) => ToleranceFields::One(amount),
-        };
-        let mut fields = serializer.serialize_struct("Finding", 8)?;
-        fields.serialize_field("metric", metric)?;
-        fields.serialize_field("values", values)?;
-        fields.serialize_field("change", change)?;
-        fields.serialize_field("interval", interval)?;
-        fields.serialize_field("level", level)?;
-        fields.serialize_field("tolerance", &tolerance)?;
-        fields.serialize_field("verdict", verdict)?;
-        fields.serialize_field("smallest_shown", smallest_shown)?;
-        fields.end()
+impl Tolerance {
+    pub(super) fn new(amount: Amount, baseline: f64) -> Self {
+        Self {
+            absolute: match amount {
+                Amount::Absolute(absolute) => Some(absolute),
+                Amount::Relative(_) => None,
+            },
+            relative: amount.share_of(baseline),
+        }
     }
+
+    /// The variation between seeds can accept more than the tolerance.
+    pub(super) fn at_least(self, relative: f64) -> Self {
+        if relative > self.relative + difference::ROUNDING {
+            Self {
+                absolute: None,
+                relative,
+            }
+        } else {
+            self
+        }
+    }
+}
+
+fn verdict_name<S: Serializer>(verdict: &Difference, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(match verdict {
+        Difference::Worse => "worse",
+        Difference::Better => "better",
+        Difference::Same => "same",
+        _ => "cannot_tell",
+    })
 }
 
 /// The result of an A/B test after a number of pairs of measurements.
@@ -93,10 +97,10 @@ pub struct Judgement {
     pub missing: Vec<AbMetric>,
     /// The change of each command of a mix; absent for other phases.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) commands: Vec<CommandFinding>,
+    pub commands: Vec<CommandFinding>,
     /// The inconclusive metrics that a busy machine excuses; absent if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) not_judged: Vec<AbMetric>,
+    pub not_judged: Vec<AbMetric>,
 }
 
 /// Judges the measured `pairs`. A metric that a server does not report is left out.
@@ -118,12 +122,12 @@ pub fn judge_with(pairs: &[Samples], rules: &Rules, hit_ratio: Option<Finding>) 
     candidate.extend(stalls);
     // The hit ratio alone must not pass a test that has measured no speed.
     let is_usable =
-        |finding: &Finding| finding.verdict == Verdict::Worse || pairs.len() >= PAIRS_MIN;
+        |finding: &Finding| finding.verdict == Difference::Worse || pairs.len() >= PAIRS_MIN;
     candidate
         .extend(hit_ratio.filter(|finding| rules.judges(finding.metric) && is_usable(finding)));
     candidate.sort_by_key(|one| AbMetric::ALL.iter().position(|of| *of == one.metric));
     let again = compare(pairs, rules, |pair| pair.again.as_ref());
-    let differs = |one: &&Finding| matches!(one.verdict, Verdict::Worse | Verdict::Better);
+    let differs = |one: &&Finding| matches!(one.verdict, Difference::Worse | Difference::Better);
     let unfit: Vec<AbMetric> = again.iter().filter(differs).map(|one| one.metric).collect();
     let fitness = match again.as_slice() {
         [] => Fitness::Unknown,
@@ -189,19 +193,19 @@ pub(super) fn decide(
     };
     // The level does not depend on how many metrics are judged, so neither does the verdict on one of them.
     let strict = at(1.0 - ALPHA / rules.comparisons.max(AbMetric::ALL.len()) as f64)?;
-    if strict.verdict != Verdict::CannotTell {
+    if strict.verdict != Difference::INCONCLUSIVE {
         return Some(strict);
     }
     // Any metric can fail a gate, but only all together let it pass. So passing needs no correction for their number, and only one end
     // of the interval: it is an intersection-union test.
     let one_sided = at(1.0 - 2.0 * ALPHA)?;
     Some(match one_sided.verdict {
-        Verdict::Same | Verdict::Better => Finding {
-            verdict: Verdict::Same,
+        Difference::Same | Difference::Better => Finding {
+            verdict: Difference::Same,
             smallest_shown: strict.smallest_shown,
             ..one_sided
         },
-        Verdict::Worse | Verdict::CannotTell => strict,
+        _ => strict,
     })
 }
 
@@ -215,7 +219,7 @@ fn finding_at(level: f64, metric: AbMetric, found: Estimate, tolerance: Amount) 
         Better::Lower | Better::Neither => (1.0 + floor) * ratio / found.low - 1.0,
     };
     let interval = (found.low - 1.0, found.high - 1.0);
-    let verdict = Verdict::of(difference::of(
+    let verdict = plain(difference::of(
         better,
         [1.0, ratio],
         floor,
@@ -227,7 +231,7 @@ fn finding_at(level: f64, metric: AbMetric, found: Estimate, tolerance: Amount) 
         change: ratio - 1.0,
         interval: Some([found.low - 1.0, found.high - 1.0]),
         level,
-        tolerance,
+        tolerance: Tolerance::new(tolerance, found.baseline),
         verdict,
         smallest_shown,
     }
@@ -256,7 +260,7 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
         certain: sure,
         possible: stalls::DOUBTFUL,
     });
-    let verdict = Verdict::of(difference::of(
+    let verdict = plain(difference::of(
         Better::Lower,
         [baseline_s, candidate_s],
         0.0,
@@ -268,7 +272,7 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
         change: candidate_s / baseline_s - 1.0,
         interval: None,
         level: 1.0 - sure,
-        tolerance,
+        tolerance: Tolerance::new(tolerance, baseline_s),
         verdict,
         smallest_shown: stalls::shortest_sure_s(bar_s(baseline_s)) * (stalls::SURE / sure).sqrt()
             / baseline_s
@@ -279,17 +283,10 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
 impl Finding {
     /// Whether the confidence interval is narrower than the tolerance. Only then can equal servers be shown to be equal.
     pub(crate) fn is_narrow(&self) -> bool {
-        let is_narrow =
-            |[low, high]: [f64; 2]| high.ln_1p() - low.ln_1p() <= 2.0 * self.floor().ln_1p();
+        let is_narrow = |[low, high]: [f64; 2]| {
+            high.ln_1p() - low.ln_1p() <= 2.0 * self.tolerance.relative.ln_1p()
+        };
         self.interval.is_none_or(is_narrow)
-    }
-}
-
-impl Finding {
-    /// The tolerance as a share of the baseline's value.
-    pub fn floor(&self) -> f64 {
-        let [baseline, _] = self.values.unwrap_or([1.0; 2]);
-        self.tolerance.share_of(baseline)
     }
 }
 
@@ -297,24 +294,24 @@ impl Judgement {
     /// Returns the verdict over all metrics: worse if any metric is worse, else inconclusive if any is, else better if
     /// any is. Metrics for which the machine is too noisy are inconclusive.
     #[must_use]
-    pub fn overall(&self) -> Verdict {
+    pub fn overall(&self) -> Difference {
         let has = |wanted| self.has(wanted);
-        if has(Verdict::Worse) {
-            Verdict::Worse
+        if has(Difference::Worse) {
+            Difference::Worse
         } else if self.wants_more() || !self.missing.is_empty() {
-            Verdict::CannotTell
-        } else if has(Verdict::Better) {
-            Verdict::Better
+            Difference::INCONCLUSIVE
+        } else if has(Difference::Better) {
+            Difference::Better
         } else {
-            Verdict::Same
+            Difference::Same
         }
     }
 
     /// Returns the verdict on one metric. It is inconclusive if the machine is too noisy for this metric.
     #[must_use]
-    pub fn of(&self, finding: &Finding) -> Verdict {
+    pub fn of(&self, finding: &Finding) -> Difference {
         match self.is_too_noisy_for(finding.metric) {
-            true => Verdict::CannotTell,
+            true => Difference::INCONCLUSIVE,
             false => finding.verdict,
         }
     }
@@ -323,28 +320,18 @@ impl Judgement {
     #[must_use]
     pub fn wants_more(&self) -> bool {
         let is_too_early = self.candidate.is_empty() && self.missing.is_empty();
-        !self.has(Verdict::Worse) && (self.has(Verdict::CannotTell) || is_too_early)
+        !self.has(Difference::Worse) && (self.has(Difference::INCONCLUSIVE) || is_too_early)
     }
 
     /// A command can only fail a test: a rare one has too few requests to show that it is not worse.
-    fn has(&self, wanted: Verdict) -> bool {
+    fn has(&self, wanted: Difference) -> bool {
         let mut judged = self
             .candidate
             .iter()
             .filter(|finding| !self.not_judged.contains(&finding.metric));
         let mut of_commands = self.commands.iter().flat_map(CommandFinding::findings);
         judged.any(|finding| self.of(finding) == wanted)
-            || wanted == Verdict::Worse && of_commands.any(|finding| finding.verdict == wanted)
-    }
-}
-
-impl Judgement {
-    pub fn commands(&self) -> &[CommandFinding] {
-        &self.commands
-    }
-
-    pub fn not_judged(&self) -> &[AbMetric] {
-        &self.not_judged
+            || wanted == Difference::Worse && of_commands.any(|finding| finding.verdict == wanted)
     }
 
     /// Call this if other programs have competed for the cores. The CPU time then stands in for the throughput and the latencies that
@@ -358,7 +345,7 @@ impl Judgement {
             let open = self
                 .candidate
                 .iter()
-                .filter(|finding| self.of(finding) == Verdict::CannotTell);
+                .filter(|finding| self.of(finding) == Difference::INCONCLUSIVE);
             self.not_judged = open
                 .map(|finding| finding.metric)
                 .filter(AbMetric::is_wall_time)
@@ -374,14 +361,12 @@ impl Judgement {
     }
 }
 
-impl Verdict {
-    /// Results have only these four verdicts on a metric of an A/B test.
-    pub(super) fn of(difference: Difference) -> Self {
-        match Passage::of(difference) {
-            Passage::Failed => Self::Worse,
-            Passage::CannotTell => Self::CannotTell,
-            Passage::Passed if difference == Difference::Better => Self::Better,
-            Passage::Passed => Self::Same,
-        }
+/// An A/B test tells only four differences apart: worse, better, not worse, and inconclusive.
+pub(super) fn plain(difference: Difference) -> Difference {
+    match Passage::of(difference) {
+        Passage::Failed => Difference::Worse,
+        Passage::CannotTell => Difference::INCONCLUSIVE,
+        Passage::Passed if difference == Difference::Better => difference,
+        Passage::Passed => Difference::Same,
     }
 }

@@ -32,4 +32,4 @@ pub use metric::{AbMetric, Amount, Rules};
 pub use sample::Latencies;
 pub use sample::{Figures, Sample, Samples};
 pub(crate) use verdict::ALPHA;
-pub use verdict::{Fitness, LOOKS, PAIRS_A_LAUNCH, Verdict};
+pub use verdict::{Fitness, LOOKS, PAIRS_A_LAUNCH};

@@ -91,7 +91,7 @@ impl ReplyMix {
     }
 
     /// The empty replies to an operation, and all of them.
-    fn empty(&self, operation: &str) -> [u64; 2] {
+    pub fn empty(&self, operation: &str) -> [u64; 2] {
         let own = self
             .replies
             .iter()

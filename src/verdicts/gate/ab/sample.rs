@@ -66,16 +66,6 @@ pub struct Samples {
     pub candidate: Sample,
 }
 
-impl Samples {
-    pub fn new(baseline: Sample, again: Option<Sample>, candidate: Sample) -> Self {
-        Self {
-            baseline,
-            again,
-            candidate,
-        }
-    }
-}
-
 /// Each latency in nanoseconds that occurred, in ascending order, with the number of requests that took at most that long. It
 /// needs a fraction of a histogram's memory, and gives ranks without a scan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -38,20 +38,6 @@ pub struct Untimed {
 }
 
 impl AbSuite {
-    pub fn of(result: AbResult) -> Self {
-        let test = TimedTest {
-            name: result.phase.clone(),
-            result,
-            wrong_nils: None,
-            has_fewer_clients: false,
-            notes: Vec::new(),
-        };
-        Self {
-            tests: vec![test],
-            untimed: Vec::new(),
-        }
-    }
-
     /// The tests that have at least one pair of measurements.
     pub fn timed(&self) -> impl DoubleEndedIterator<Item = &TimedTest> {
         self.tests

@@ -3,7 +3,8 @@
 use hdrhistogram::Histogram;
 
 use super::{AbMetric, Amount, Finding, Judgement, Latencies, Rules, Sample, Samples, judge};
-use crate::gate::ab::{Figures, LOOKS, Verdict};
+use crate::difference::Difference;
+use crate::gate::ab::{Figures, LOOKS};
 use cachebench_traffic::Stream;
 
 /// A server that answers one client. `latencies` has times in microseconds, each with its number of requests.
@@ -74,7 +75,7 @@ fn rare_stalls_count_with_their_whole_length_and_fail() {
         assert!((change(AbMetric::Throughput) - (0.1 / mean_ms - 1.0)).abs() < 1e-9);
         assert_eq!(
             judgement.overall(),
-            Verdict::Worse,
+            Difference::Worse,
             "{stall_ms} ms: {judgement:?}"
         );
     }
@@ -89,12 +90,12 @@ fn a_stall_is_judged_beside_those_of_the_baseline() {
         pairs[5].candidate = with_stalls(candidate_ms, 1);
         finding(&judge(&pairs, &Rules::default()), AbMetric::Stall).verdict
     };
-    assert_eq!(verdict([1.0, 1.0, 9.0]), Verdict::Same);
-    assert_eq!(verdict([1.0, 1.0, 100.0]), Verdict::CannotTell);
-    assert_eq!(verdict([1.0, 1.0, 500.0]), Verdict::Worse);
-    assert_eq!(verdict([400.0, 1.0, 500.0]), Verdict::Same);
-    assert_eq!(verdict([1.0, 400.0, 500.0]), Verdict::Same);
-    assert_eq!(verdict([500.0, 1.0, 1.0]), Verdict::Better);
+    assert_eq!(verdict([1.0, 1.0, 9.0]), Difference::Same);
+    assert_eq!(verdict([1.0, 1.0, 100.0]), Difference::INCONCLUSIVE);
+    assert_eq!(verdict([1.0, 1.0, 500.0]), Difference::Worse);
+    assert_eq!(verdict([400.0, 1.0, 500.0]), Difference::Same);
+    assert_eq!(verdict([1.0, 400.0, 500.0]), Difference::Same);
+    assert_eq!(verdict([500.0, 1.0, 1.0]), Difference::Better);
 }
 
 /// Most pairs have no slow request, but 2.4% of all requests are slow.
@@ -107,9 +108,9 @@ fn a_percentile_is_that_of_all_requests() {
         finding(&judgement, AbMetric::P50),
         finding(&judgement, AbMetric::P99),
     );
-    assert_eq!((p50.change, p50.verdict), (0.0, Verdict::Same));
+    assert_eq!((p50.change, p50.verdict), (0.0, Difference::Same));
     assert!(
-        (p99.change - 9.0).abs() < 0.1 && p99.verdict == Verdict::Worse,
+        (p99.change - 9.0).abs() < 0.1 && p99.verdict == Difference::Worse,
         "{p99:?}"
     );
 }
@@ -136,7 +137,7 @@ fn the_hit_ratio_is_that_of_all_reads() {
         (found.change - (459.0 / 909.0 - 1.0)).abs() < 1e-9,
         "{found:?}"
     );
-    assert_eq!(found.verdict, Verdict::Worse);
+    assert_eq!(found.verdict, Difference::Worse);
 }
 
 #[test]
@@ -172,12 +173,12 @@ fn tolerances_are_shares_of_the_baseline_or_differences() {
             Amount::Absolute(23e-6),
         ),
     ] {
-        assert_eq!(verdict(metric, passes), Verdict::Same, "{metric:?}");
-        assert_eq!(verdict(metric, fails), Verdict::Worse, "{metric:?}");
+        assert_eq!(verdict(metric, passes), Difference::Same, "{metric:?}");
+        assert_eq!(verdict(metric, fails), Difference::Worse, "{metric:?}");
     }
     assert_eq!(
         verdict(AbMetric::HitRatio, Amount::Relative(0.1)),
-        Verdict::CannotTell
+        Difference::INCONCLUSIVE
     );
 }
 
@@ -201,7 +202,7 @@ fn on_a_busy_machine_more_cpu_time_is_found_and_equal_servers_do_not_fail() {
             });
             Some(judge(&pairs, &Rules::default())).filter(|one| !one.wants_more())
         });
-        decided.is_some_and(|one| one.overall() == Verdict::Worse)
+        decided.is_some_and(|one| one.overall() == Difference::Worse)
     };
     assert_eq!((0..25).filter(|seed| fails(1.0, *seed)).count(), 0);
     assert!((25..35).filter(|seed| fails(1.1, *seed)).count() >= 9);
@@ -224,28 +225,16 @@ fn a_handful_of_tail_requests_decides_nothing() {
         low < 0.0 && p99.change > 0.9 && high > p99.change,
         "{p99:?}"
     );
-    assert_eq!(p99.verdict, Verdict::CannotTell);
+    assert_eq!(p99.verdict, Difference::INCONCLUSIVE);
 }
 
 #[test]
 fn a_tolerance_of_memory_in_bytes_is_also_a_share_in_json() {
-    for (values, relative) in [(Some([800.0, 900.0]), Some(0.25)), (None, None)] {
-        let finding = Finding {
-            metric: AbMetric::Memory,
-            values,
-            change: 0.125,
-            interval: None,
-            level: 0.99,
-            tolerance: Amount::Absolute(200.0),
-            verdict: Verdict::Same,
-            smallest_shown: 0.25,
-        };
-        let expected = serde_json::json!({ "absolute": 200.0, "relative": relative });
-        assert_eq!(
-            serde_json::to_value(finding).unwrap()["tolerance"],
-            expected
-        );
-    }
+    let tolerance = super::judgement::Tolerance::new(Amount::Absolute(200.0), 800.0);
+    assert_eq!(
+        serde_json::to_value(tolerance).unwrap(),
+        serde_json::json!({ "absolute": 200.0, "relative": 0.25 })
+    );
 }
 
 #[test]
@@ -257,7 +246,7 @@ fn a_rare_command_that_takes_longer_in_the_server_fails_and_stands_out() {
         ],
         ..with_stalls(0.0, 0)
     };
-    for (rare_us, expected) in [(2.8, Verdict::Same), (4.0, Verdict::Worse)] {
+    for (rare_us, expected) in [(2.8, Difference::Same), (4.0, Difference::Worse)] {
         // A wait for a core now and then falls into the command.
         let pair = |index: usize| Samples {
             baseline: server(if index.is_multiple_of(10) { 200.0 } else { 2.0 }),
@@ -271,7 +260,7 @@ fn a_rare_command_that_takes_longer_in_the_server_fails_and_stands_out() {
             .iter()
             .map(|command| command.stands_out)
             .collect();
-        assert_eq!(standing_out, [false, expected == Verdict::Worse]);
+        assert_eq!(standing_out, [false, expected == Difference::Worse]);
     }
 }
 
@@ -294,7 +283,7 @@ fn the_tests_of_a_suite_share_the_chance_of_a_false_alarm() {
 #[test]
 fn a_busy_machine_excuses_only_what_it_has_made_inconclusive_and_nothing_if_strict() {
     let pairs = beside_a_calm_baseline(|index| sample(&[([50.0, 150.0][index % 2], 1000)], 10.0));
-    for (is_strict, expected) in [(false, Verdict::Same), (true, Verdict::CannotTell)] {
+    for (is_strict, expected) in [(false, Difference::Same), (true, Difference::INCONCLUSIVE)] {
         let mut rules = Rules::default();
         rules
             .tolerances
@@ -311,9 +300,9 @@ fn a_busy_machine_excuses_only_what_it_has_made_inconclusive_and_nothing_if_stri
 #[test]
 fn resident_memory_may_differ_by_a_tenth_or_a_mebibyte() {
     for (mebibytes, expected) in [
-        ([4.0, 4.9], Verdict::Same),
-        ([100.0, 109.0], Verdict::Same),
-        ([100.0, 146.0], Verdict::Worse),
+        ([4.0, 4.9], Difference::Same),
+        ([100.0, 109.0], Difference::Same),
+        ([100.0, 146.0], Difference::Worse),
     ] {
         let [baseline, candidate] = mebibytes.map(|size: f64| Sample {
             resident_bytes: Some((size * 1_048_576.0) as u64),

@@ -1,4 +1,4 @@
-//! When an A/B test decides, and the verdicts that it can reach.
+//! When an A/B test decides, and whether the machine is fit for it.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -10,20 +10,6 @@ pub const LOOKS: [usize; 3] = [30, 60, 120];
 pub const PAIRS_A_LAUNCH: usize = 10;
 /// Significance level for all metrics together, each time that the test tries to reach a verdict ([`LOOKS`]).
 pub(crate) const ALPHA: f64 = 0.022;
-
-/// The verdict on the change of a metric. The tolerance is the range of accepted changes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Verdict {
-    /// The metric is worse: the confidence interval of its change is outside the tolerance.
-    Worse,
-    /// The metric is not worse: the confidence interval of its change excludes a regression beyond the tolerance.
-    Same,
-    /// The metric is better: the confidence interval of its change is outside the tolerance.
-    Better,
-    /// There is no verdict: the confidence interval includes regressions both within and beyond the tolerance.
-    CannotTell,
-}
 
 /// Whether the machine is quiet enough for an A/B test, measured by comparing two instances of the baseline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -43,6 +29,7 @@ pub enum Fitness {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::difference::Difference;
     use crate::gate::ab::{AbMetric, Figures, Judgement, Rules, Sample, Samples, judge};
 
     fn decide(pairs: &[Samples]) -> Judgement {
@@ -82,7 +69,7 @@ mod tests {
             .collect()
     }
 
-    fn verdict(decision: &Judgement, metric: AbMetric) -> Verdict {
+    fn verdict(decision: &Judgement, metric: AbMetric) -> Difference {
         decision
             .candidate
             .iter()
@@ -96,7 +83,7 @@ mod tests {
         let slower = decide(&pairs(30, 1.3, 0.02, 1));
         assert_eq!(
             (slower.overall(), verdict(&slower, AbMetric::Throughput)),
-            (Verdict::Worse, Verdict::Worse)
+            (Difference::Worse, Difference::Worse)
         );
         let throughput = &slower.candidate[0];
         assert!(
@@ -104,9 +91,9 @@ mod tests {
             "{throughput:?}"
         );
         let faster = decide(&pairs(30, 1.0 / 1.3, 0.02, 2));
-        assert_eq!(faster.overall(), Verdict::Better);
+        assert_eq!(faster.overall(), Difference::Better);
         let same = decide(&pairs(30, 1.0, 0.01, 3));
-        assert_eq!(same.overall(), Verdict::Same, "{same:?}");
+        assert_eq!(same.overall(), Difference::Same, "{same:?}");
         assert!(same.candidate.iter().all(|one| {
             one.interval
                 .is_some_and(|[low, high]| (low..=high).contains(&one.change))
@@ -116,7 +103,7 @@ mod tests {
     #[test]
     fn an_inconclusive_result_contains_the_detectable_change() {
         let noisy = decide(&pairs(30, 1.005, 0.15, 4));
-        assert_eq!(noisy.overall(), Verdict::CannotTell);
+        assert_eq!(noisy.overall(), Difference::INCONCLUSIVE);
         assert!(noisy.wants_more());
         let throughput = &noisy.candidate[0];
         assert!(
@@ -134,7 +121,7 @@ mod tests {
         assert!(
             calm.again
                 .iter()
-                .all(|one| one.smallest_shown < 2.1 * one.floor())
+                .all(|one| one.smallest_shown < 2.1 * one.tolerance.relative)
         );
         let noisy = decide(&pairs(30, 1.0, 0.15, 4));
         assert!(noisy.unfit.is_empty());
@@ -151,8 +138,11 @@ mod tests {
         }
         let decision = decide(&pairs);
         assert_eq!(decision.unfit, [AbMetric::Throughput]);
-        assert_eq!(decision.of(&decision.candidate[0]), Verdict::CannotTell);
-        assert_eq!(verdict(&decision, AbMetric::Throughput), Verdict::Worse);
+        assert_eq!(
+            decision.of(&decision.candidate[0]),
+            Difference::INCONCLUSIVE
+        );
+        assert_eq!(verdict(&decision, AbMetric::Throughput), Difference::Worse);
     }
 
     #[test]
@@ -165,7 +155,7 @@ mod tests {
         }
         let decision = decide(&pairs);
         assert_eq!((decision.candidate.len(), decision.again.len()), (4, 5));
-        assert_eq!(decide(&[]).overall(), Verdict::CannotTell);
+        assert_eq!(decide(&[]).overall(), Difference::INCONCLUSIVE);
     }
 
     /// Simulates complete A/B tests with the noise that was measured in time slices of 5 ms. There must be few false
@@ -178,7 +168,7 @@ mod tests {
                 .iter()
                 .map(|look| decide(&all[..*look]))
                 .find(|one| !one.wants_more());
-            decided.is_some_and(|one| one.overall() == Verdict::Worse)
+            decided.is_some_and(|one| one.overall() == Difference::Worse)
         };
         let alarms = (0..200).filter(|seed| worse(1.0, *seed)).count();
         let found = (0..50).filter(|seed| worse(1.1, 1000 + *seed)).count();

@@ -1,12 +1,11 @@
 //! Compares the whole runs of both sides of an A/B test in hit ratios, survivors and expected errors.
 
-use super::judgement::Finding;
+use super::judgement::{Finding, Tolerance, plain};
 use super::metric::{AbMetric, Amount, Rules};
 use super::wrong_nils::{self, WrongNils};
 use crate::difference::Evidence;
 use crate::difference::chance::{ERRORS_BETWEEN_RUNS, LEVEL};
 use crate::difference::runs::{Measured, SEEDS_MIN};
-use crate::gate::ab::Verdict;
 use crate::gate::exact::{self, FigureGate};
 use crate::gate::figures::{self, Figure};
 use crate::gate::limits::{Stance, stance};
@@ -113,7 +112,6 @@ impl WholeRuns {
         let (before, now) = (one.gate.baseline, one.gate.candidate?);
         let relative = |difference: f64| difference / before.max(super::sample::HIT_RATIO_MIN);
         let (low, high) = one.interval.unwrap_or((now - before, now - before));
-        let is_scatter = one.gate.tolerance > one.allowed.beside(before);
         Some(Finding {
             metric: AbMetric::HitRatio,
             values: Some([before, now]),
@@ -122,12 +120,8 @@ impl WholeRuns {
                 .interval
                 .map(|_| [low, high].map(|end| relative(end).max(-1.0))),
             level: LEVEL,
-            tolerance: if is_scatter {
-                Amount::Relative(relative(one.gate.tolerance))
-            } else {
-                one.allowed
-            },
-            verdict: Verdict::of(one.difference),
+            tolerance: Tolerance::new(one.allowed, before).at_least(relative(one.gate.tolerance)),
+            verdict: plain(one.difference),
             smallest_shown: relative(one.gate.tolerance.max((high - low) / 2.0)),
         })
     }

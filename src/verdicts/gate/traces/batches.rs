@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::finding::{Change, upper};
+use super::finding::{Change, Metric, upper};
 use super::pairs::Pair;
 use super::requests::{EXTRA_MAX, fall, most_risen, of_round_trips, rise, uses};
 use cachebench_model::stats::format;
@@ -69,6 +69,10 @@ fn surplus([of, over]: [&Sizes; 2]) -> Sizes {
 
 fn keys_in(sizes: &Sizes, range: impl std::ops::RangeBounds<u64>) -> u64 {
     sizes.range(range).map(|(size, count)| size * count).sum()
+}
+
+fn gcd(a: u64, b: u64) -> u64 {
+    if b == 0 { a } else { gcd(b, a % b) }
 }
 
 /// The size that has the most keys.
@@ -138,18 +142,49 @@ impl<'a> Batches<'a> {
         // at half the keys of the baseline's usual one. If the baseline has many that are this small too, half of one MGET is the limit.
         let apart = self.rise_in_small_round_trips(usual(&self.lost)? / 2);
         let apart = apart.max(self.rise_in_small_round_trips(width / 2));
-        let moved = fall(wide).min(rise(self.of_alike(narrow))).min(apart);
-        let is_split = moved * 2 > fall(wide)
-            && self.is_beyond_polls(moved, wide[0])
-            && rise(self.of_alike(|one| one.commands)) > 0
-            && rise(self.pair.both(|one| one.sent.round_trips)) > 0;
+        // A pipeline in the place of each MGET keeps its keys together, so round trips have the keys of whole MGETs.
+        let unit = self.uses[0]
+            .widths
+            .keys()
+            .fold(0, |unit, width| gcd(unit, *width));
+        let in_pieces = |uses: &CommandUses| {
+            uses.batches
+                .iter()
+                .filter(|(size, _)| *size % unit != 0)
+                .map(|(size, count)| size * count)
+                .sum()
+        };
+        let torn = rise(self.of_alike(in_pieces));
+        let replaced = fall(wide).min(rise(self.of_alike(narrow)));
+        let is_apart = apart * 2 > fall(wide)
+            && rise(self.pair.both(|usage| usage.sent.round_trips)) > 0
+            || torn * 2 > fall(wide);
+        // If MGETs of any width share round trips, the trace cannot tell concurrent loops from pipelines.
+        let may_be_apart =
+            unit == 1 && wide[1] == 0 && self.uses[0].joined * 2 > self.uses[0].commands;
+        let is_split = (is_apart || may_be_apart)
+            && replaced * 2 > fall(wide)
+            && self.is_beyond_polls(replaced.min(apart.max(torn)), wide[0])
+            && rise(self.of_alike(|uses| uses.commands)) > 0;
         let (by, _) = most_risen(self.pair, |one| self.if_alike(one, narrow(one)))?;
         let [before, now] = self.pair.both(|one| &uses(&one.sent, by).widths);
         let whole = upper(self.command);
-        is_split.then(|| match usual(&surplus([now, before])) {
+        let mut change = match usual(&surplus([now, before])) {
             Some(1) => self.in_a_row(by, width, &whole),
             _ => self.smaller(width, &whole).beyond(0.0, EXTRA_MAX),
-        })
+        };
+        if apart * 2 <= fall(wide) {
+            // The connection has hardly more round trips, although each request waits for more of them.
+            let commands = self.pair.both(|usage| usage.sent.commands);
+            change = Change::of_count(
+                self.pair.name(),
+                Metric::Commands,
+                (commands, "command"),
+                change.finding.sentence,
+            );
+            change.may_be_chance = !is_apart;
+        }
+        is_split.then_some(change)
     }
 
     fn split_transaction(&self, traces: [&Usage; 2]) -> Option<Change> {

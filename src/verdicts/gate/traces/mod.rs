@@ -93,7 +93,7 @@ pub fn compare<'a>(baseline: &'a Usage, candidate: &'a Usage, leeway: &Leeway) -
             .iter()
             .all(|one| one.finding.metric != finding::Metric::KeysWithoutTtl)
         {
-            contents.extend(vanished::changes(traces, &pairs, pair));
+            contents.extend(vanished::changes(traces, &pairs, pair, &contents));
         }
         let split = batches::split(traces, pair, cuts).filter(|_| pair.name() != NO_KEY);
         let causes = [

@@ -1,48 +1,81 @@
-//! The rules for what is no longer sent: a whole cache, its invalidations, or its trims.
+//! The rules for what is no longer sent: a whole cache, or one of the effects that commands had on its keys.
 //!
 //! All of that also vanishes with its tests, so it fails only if the other traffic shows that they still run.
 
 use std::collections::BTreeMap;
 
-use cachebench_model::usage::{NO_KEY, PatternUsage, Sent, Usage};
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::usage::{Effect, NO_KEY, PatternUsage, Usage};
 use cachebench_support::words::counted;
 
 use super::contents::{FEW, chance};
 use super::finding::{Change, Metric, Verdict, upper};
 use super::pairs::Pair;
-use super::requests::{fall, rise};
+use super::requests::{fall, rise, uses};
 
-pub(super) fn changes(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Vec<Change> {
+/// Each effect with the words for a pattern that has it.
+const EFFECTS: [(Effect, &str); 6] = [
+    (Effect::Invalidation, "invalidated"),
+    (Effect::Trim, "trimmed"),
+    (Effect::Renewal, "given a new TTL"),
+    (Effect::FieldTtl, "given TTLs for its fields"),
+    (Effect::Bump, "updated"),
+    (Effect::Write, "written"),
+];
+
+/// `known` are the changes of the pattern's contents, which may already tell what a lost write leads to.
+pub(super) fn changes(
+    traces: [&Usage; 2],
+    pairs: &[Pair<'_>],
+    pair: &Pair<'_>,
+    known: &[Change],
+) -> Option<Change> {
     if pair.name() == NO_KEY || !pair.before.is_used() {
-        return Vec::new();
+        return None;
     }
     // The invalidations of a cache are often left in the code.
-    let is_only_invalidated = |one: &PatternUsage| {
-        one.sent.invalidations.values().sum::<u64>()
-            == one.sent.commands + one.sent.commands_in_scripts
-    };
-    if !pair.now.is_used() || pair.before.stored.hits > FEW && is_only_invalidated(pair.now) {
+    if !pair.now.is_used()
+        || pair.before.stored.hits > FEW && has_only(pair.now, Effect::Invalidation)
+    {
         // A timer or a worker may not have started in a short run.
-        return gone(traces, pairs, pair)
-            .filter(|_| !pair.is_polled())
-            .into_iter()
-            .collect();
+        return gone(traces, pairs, pair).filter(|_| !pair.is_polled());
     }
-    let found = [
-        lost_removals(pair, "invalidated", |sent| &sent.invalidations),
-        lost_removals(pair, "trimmed", |sent| &sent.trims),
-    ];
-    found.into_iter().flatten().collect()
+    let has_more_misses = known.iter().any(|change| {
+        change.finding.metric == Metric::Misses && change.rank() == (false, false, Verdict::Failed)
+    });
+    let effects = EFFECTS.into_iter().filter(|(effect, _)| {
+        !has_more_misses || matches!(effect, Effect::Invalidation | Effect::Trim)
+    });
+    effects
+        .filter_map(|effect| lost_effect(pair, effect))
+        .min_by_key(Change::rank)
+}
+
+/// The commands that have had `effect`, with their calls.
+fn commands(usage: &PatternUsage, effect: Effect) -> impl Iterator<Item = (&'static str, u64)> {
+    let all = usage.sent.effects.iter().chain(&usage.stored.effects);
+    all.filter(move |((own, _), _)| *own == effect)
+        .map(|((_, command), calls)| (*command, *calls))
+}
+
+fn calls(usage: &PatternUsage, effect: Effect) -> u64 {
+    commands(usage, effect).map(|(_, calls)| calls).sum()
+}
+
+fn has_only(usage: &PatternUsage, effect: Effect) -> bool {
+    calls(usage, effect) == usage.sent.commands + usage.sent.commands_in_scripts
 }
 
 /// The trace cannot show the load that moves to the database.
 fn gone(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Option<Change> {
-    let (hits, name, sent) = (pair.before.stored.hits, pair.name(), &pair.before.sent);
+    let hits = pair.before.stored.hits;
+    let name = pair.name();
     if hits <= FEW {
-        let only_invalidated =
-            sent.commands > FEW && sent.invalidations.values().sum::<u64>() == sent.commands;
-        return lost_removals(pair, "invalidated", |sent| &sent.invalidations)
-            .filter(|_| only_invalidated && still_tested(traces, pairs, pair.index));
+        // Other applications, or code without tests, read the keys that the tests only invalidate.
+        let is_invalidated =
+            pair.before.sent.commands > FEW && has_only(pair.before, Effect::Invalidation);
+        return lost_effect(pair, EFFECTS[0])
+            .filter(|_| is_invalidated && still_tested(traces, pairs, pair.index));
     }
     let is_alike = |new: &PatternUsage| {
         new.stored.has_collections == pair.before.stored.has_collections || new.stored.hits == hits
@@ -134,67 +167,65 @@ fn turns_with(trace: &Usage, pattern: usize) -> Vec<u64> {
     turns.into_iter().map(|(count, _)| count).collect()
 }
 
-/// The commands of one kind count together, so that UNLINK can replace DEL.
-fn lost_removals(
-    pair: &Pair<'_>,
-    verb: &str,
-    of: fn(&Sent) -> &BTreeMap<&'static str, u64>,
-) -> Option<Change> {
-    let (command, _) = of(&pair.before.sent)
-        .iter()
-        .max_by_key(|(_, calls)| **calls)?;
-    let calls = pair.both(|one| of(&one.sent).values().sum::<u64>());
-    let (lookups, writes) = (
-        pair.both(|one| one.stored.hits + one.stored.misses),
-        pair.both(|one| one.stored.written_bytes.count()),
-    );
-    let is_trim = pair.before.sent.trims.contains_key(command);
-    // A test that is gone takes the writes before its trims with it, and the lookups around its invalidations.
+/// An effect that the pattern had is gone, while its other traffic stays. An effect that is only rarer counts if it is a removal.
+fn lost_effect(pair: &Pair<'_>, (effect, words): (Effect, &str)) -> Option<Change> {
+    let (command, _) = commands(pair.before, effect).max_by_key(|(_, calls)| *calls)?;
+    let calls = pair.both(|usage| calls(usage, effect));
     let lost = fall(calls);
-    let around = if is_trim || lookups[0] == 0 {
+    let lookups = pair.both(|usage| usage.stored.hits + usage.stored.misses);
+    let writes = pair.both(|usage| usage.stored.written_bytes.count());
+    // A test that is gone takes the writes before its trims with it, and the lookups around other effects.
+    let around = if effect == Effect::Trim || lookups[0] == 0 {
         writes
     } else {
         lookups
     };
     let are_tests_kept = 2 * fall(around) < lost;
-    let may_be_kept = are_tests_kept || calls[1] == 0 && lost > FEW && 2 * around[1] > around[0];
-    // Fewer commands alone prove nothing: they may have become one multi-key command, or moved into a script that is not traced.
-    let has_less_effect = is_trim || fall(pair.both(|one| one.stored.deleted_misses)) > FEW;
-    let is_hidden = pair.now.sent.is_used_by_scripts && pair.now.sent.commands_in_scripts == 0;
-    let is_partial = calls[1] > 0;
-    let is_clear = lost > FEW && around[0] == around[1]
-        || lost as f64 >= 1.5 * chance(calls) && lost * 2 >= calls[0];
-    if !may_be_kept || is_hidden || is_partial && !(has_less_effect && is_clear) {
-        return None;
-    }
-    let how = if is_partial {
-        "less often"
-    } else {
-        "no longer"
-    };
-    let sentence = format!("`{}` is {how} {verb} with {}", pair.name(), upper(command));
-    // Writing the new value instead keeps a cache right as well.
-    let updates = pair.both(|one| {
-        one.stored
+    let is_gone = calls[1] == 0;
+    // Writing the new value keeps a cache right as well as an invalidation does.
+    let updates = pair.both(|usage| {
+        usage
+            .stored
             .written_bytes
             .count()
-            .saturating_sub(one.stored.misses)
+            .saturating_sub(usage.stored.misses)
     });
+    // Fewer commands alone prove nothing: they may have become one multi-key command.
+    let has_less_effect = effect != Effect::Invalidation
+        || fall(pair.both(|usage| usage.stored.deleted_misses)) > FEW;
     let is_sure = are_tests_kept
-        && !is_partial
+        && is_gone
         && lost > FEW
         && has_less_effect
-        && (is_trim || 2 * rise(updates) < lost);
-    // Waiting changes how often a worker or a timer cleans up, but does not take all of many removals away.
-    let is_repeated_while_waiting = pair
-        .before
-        .sent
-        .by_command
-        .get(command)
-        .is_some_and(|uses| uses.is_polled);
-    if pair.is_polled() && (!is_sure || is_repeated_while_waiting) {
+        && (effect != Effect::Invalidation || 2 * rise(updates) < lost);
+    let is_found = match effect {
+        Effect::Invalidation | Effect::Trim if is_gone => {
+            are_tests_kept || lost > FEW && 2 * around[1] > around[0]
+        }
+        Effect::Invalidation | Effect::Trim => {
+            let is_clear = lost > FEW && around[0] == around[1]
+                || lost as f64 >= 1.5 * chance(calls) && lost * 2 >= calls[0];
+            are_tests_kept && has_less_effect && is_clear
+        }
+        // To save a value less often is an improvement, although each write has restarted its TTL.
+        Effect::Renewal
+            if Command::named(command).is_some_and(|command| command.has(Flag::WholeValue)) =>
+        {
+            false
+        }
+        // Reads that always hit need no refills.
+        Effect::Write if updates[0] == 0 && pair.now.stored.misses == 0 => false,
+        _ => is_sure && around[1] > 0,
+    };
+    let is_hidden = pair.now.sent.is_used_by_scripts && pair.now.sent.commands_in_scripts == 0;
+    // Waiting changes how often a worker or a timer cleans up, but does not take all of many calls away.
+    let may_be_timing =
+        pair.is_polled() && (!is_sure || uses(&pair.before.sent, command).is_polled);
+    if !is_found || is_hidden || may_be_timing {
         return None;
     }
+    let how = if is_gone { "no longer" } else { "less often" };
+    let sentence = format!("`{}` is {how} {words} with {}", pair.name(), upper(command));
     let mut change = Change::of_count(pair.name(), Metric::Commands, (calls, "call"), sentence);
     change.is_of_pattern = false;
     Some(change.verdict(if is_sure {

@@ -90,8 +90,7 @@ fn other_tests(pairs: &[Pair<'_>]) -> Option<Change> {
     let sentence =
         "the traces have no key pattern in common, so the baseline may be from other tests";
     let change = Change::new(TRACE, Metric::Commands, [0.0, 1.0], sentence.to_owned());
-    (uses.contains(&[true, false]) && !uses.contains(&[true, true]))
-        .then(|| change.verdict(Verdict::Inconclusive))
+    (uses.contains(&[true, false]) && !uses.contains(&[true, true])).then_some(change)
 }
 
 fn missing_tests(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Option<Change> {
@@ -99,8 +98,7 @@ fn missing_tests(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Option<Change> {
         let sentence = format!(
             "the recorded command has ended with exit code {code}, so tests may be missing"
         );
-        let change = Change::new(TRACE, Metric::Errors, [0.0, 1.0], sentence);
-        return Some(change.verdict(Verdict::Inconclusive));
+        return Some(Change::new(TRACE, Metric::Errors, [0.0, 1.0], sentence));
     }
     // Batches save commands, but not uses of keys.
     let steady = || pairs.iter().filter(|pair| !pair.is_polled());
