@@ -4,7 +4,7 @@ use super::model::Series;
 use super::run::{Entry, Run};
 use super::subject::Subject;
 use super::words::join;
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Recording, requests_of_serving_nodes};
 use cachebench_model::stats::format;
@@ -16,10 +16,12 @@ const UNEVEN: f64 = 1.25;
 
 /// The shares of the busiest node that the answer mentions, each with what it should be compared with.
 pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
-    let is_deciding = matches!(
-        run.deciding_metric(),
-        Some(AnyMetric::Phase(_, _, PhaseMeasure::BusiestNodeShare))
-    );
+    let is_told = |share| {
+        run.findings
+            .iter()
+            .filter_map(|finding| run.subject_of(finding))
+            .any(|subject| subject.selector == share)
+    };
     let mut all = Vec::new();
     for share in phases::metrics(run.recording, PhaseMeasure::BusiestNodeShare) {
         let subject = Subject::new(run.plan, share);
@@ -37,12 +39,8 @@ pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
                 phase,
                 PhaseMeasure::BusiestNodeRate,
             )));
-        } else if is_deciding && !run.is_compared {
-            let even = run.each_variant(|variant| {
-                variant
-                    .value(share)
-                    .and(Some(1.0 / nodes(run.recording, phase)? as f64))
-            });
+        } else if is_told(share) && !run.is_compared {
+            let even = run.each_variant(|_| Some(1.0 / nodes(run.recording, phase)? as f64));
             all.push(Series::of_phase(run, "even share", phase).with(&even, format::percent));
         }
     }
