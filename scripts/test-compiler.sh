@@ -6,7 +6,7 @@ compiler=("$1")
 shift
 release_profile=$(grep -E "^${CARGO_PKG_NAME-} = [{] (opt-level|codegen-units)" "$(dirname "$0")/../Cargo.toml" || true)
 # A release optimizes these libraries, but the tests spend less time in them than it takes to optimize them.
-lightly_used='^cachebench-(application|capture|files|planning|proxy)$'
+lightly_used='^cachebench-(capture|files|planning|proxy)$'
 if [[ " $* " != *" --crate-type lib "* || " $* " == *" --print"* ]]; then
     # Clippy's compiler also produces the programs, so the code is not compiled again for the lints. It sees the code of the libraries in
     # their test programs.

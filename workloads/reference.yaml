@@ -94,15 +94,17 @@ client: plain
 #     cache: global               (default) or none, local, distributed, near
 #     servers: 3                  (default)
 #     balance: round_robin        (default) or random, by_key: how requests are distributed over the servers
-#     ttl: 30s                    (default) time to live of cached pages
+#     ttl: 30s                    (default) time to live of cached pages; 30s ± 20% adds jitter
 #     local: { pages: 1000, ttl: 30s }    (default; ttl: that of the application) the cache in each server. Or { bytes: 64mb }
-#     on_write: invalidate        (default) or write_through: store the new page instead of deleting the old one
-#     single_flight: false        (default) true: requests that miss the same page share one query
+#     on_write: invalidate        (default) deletes the old page; write_through stores the new one; nothing relies on the TTL
+#     protection: none            (default) or single_flight, lock, stale_while_revalidate, early_refresh
+#     single_flight: false        (default) true is short for protection: single_flight
 #     cache_timeout: 250ms        (default) time limit for the shared cache. After that, the application asks the database
 #     objective: 200ms            (default) for the response time of 95% of the requests
 #   origin: embedded              (default) SQLite. spawn:postgres: a PostgreSQL server that is started and stopped. With settings:
 #     embedded: { page_time: 4ms, connections: 2 }    (default) time of a query, and connections of each application server
 #     spawn: { program: postgres, page_time: 4ms, connections: 2 }
+#     fixed: { page_time: 4ms, update_time: 1ms, page_size: 2kb, connections: 2 }    (defaults) queries that wait instead of computing
 #     postgres:                   a database of your own
 #       url: postgres://reader@host:5432/shop    or any other address that psql accepts
 #       password_env: SHOP_PASSWORD
@@ -393,7 +395,7 @@ compare: {}                     # (default) settings and directives with several
                                 #   target: { old: redis://a, new: { target: redis://b, capacity: 2mb } }   with labels of your own
                                 #   maxmemory-policy: [allkeys-lru, allkeys-lfu]
                                 #   masters: [3, 6]         for a cluster that cachebench starts; also replicas
-                                #   cache: [none, global]   for an application; also servers, balance, on_write, single_flight
+                                #   cache: [none, global]   for an application; also servers, balance, on_write, protection
 repeat: 1                       # (default) number of repetitions of each variant
 
 stop_if: []                     # (default) conditions that end the run at once, with exit code 3. The results so far are kept:

@@ -1,27 +1,30 @@
 # yaml-language-server: $schema=schema.json
 #
-# What happens when a popular page expires?
+# Which protection keeps a stampede from overloading the database?
 #
-# All requests go to a few pages with a short TTL. When one of them expires, every request misses it until the database has answered, and
-# each asks the database the same question: a cache stampede. With single flight, one request asks, and the others wait for its answer.
+# When a popular page expires, every request misses it until the database has answered, and each asks the database the same question. These
+# queries wait for each other, so pages are missing for longer, and still more requests miss. With `single_flight`, each application
+# server asks once. With `lock`, only one server asks. `stale_while_revalidate` also serves the old page meanwhile, and `early_refresh`
+# asks shortly before a page expires.
 #
-#   cachebench run stampede.yaml
+#   cachebench simulate stampede.yaml     at once
+#   cachebench run stampede.yaml          with a real cache, in about 45 s
 name: stampede
-question: What happens when a popular page expires?
-labels:
-  variants: { single_flight false: a query for each miss, single_flight true: one query for all misses }
+question: Which protection keeps a stampede from overloading the database?
 seed: 42
 
-keys: { name: "product:{i}", count: 20 }
-application: { servers: 3, cache: global, ttl: 1s }
-origin: { embedded: { page_time: 10ms } }
+keys: { name: "product:{i}", count: 200 }
+application: { servers: 4, ttl: 2s }
+origin: { fixed: { page_time: 50ms, connections: 2 } }    # 160 queries a second
 
 phases:
-  - mix: { name: sale, operations: get, keys: zipfian, rate: 2k/s, for: 6s }
+  - read: { name: morning, warm_up: true, keys: zipfian, rate: 100/s, for: 2s }
+  - read: { name: sale, keys: zipfian, rate: 2k/s, for: 6s }
 
 compare:
-  single_flight: [false, true]
+  protection: [none, single_flight, lock, stale_while_revalidate, early_refresh]
 
 expect:
-  - single_flight false: sale.duplicate_queries > 100
-  - single_flight true: sale.latency.p95 < 200ms
+  - none: sale.latency.p95 > 200ms
+  - lock: sale.latency.p95 < 200ms
+  - stale_while_revalidate: sale.latency.p95 < 200ms

@@ -20,7 +20,8 @@ pub(super) fn settings(cache: CachePlace) -> Application {
             ttl,
         },
         on_write: OnWrite::Invalidate,
-        single_flight: true,
+        protection: cachebench_model::plan::Protection::SingleFlight,
+        ttl_jitter: 0.0,
         objective: Duration::from_millis(200),
         origin: Origin {
             database: Database::Embedded {

@@ -2,33 +2,38 @@
 //!
 //! The requests of a phase are page views and updates. [`phase`] sends them, [`server`] answers them with the help of a
 //! [`local_cache`], a [`shared_cache`] and the database, [`single_flight`] prevents that several requests query the same
-//! page at the same time, [`staleness`] recognizes old pages, and [`statistics`] counts everything.
+//! page at the same time, [`staleness`] recognizes old pages, and [`statistics`] counts everything. [`simulated`] computes the
+//! same in virtual time.
 
 mod cached_page;
 #[cfg(test)]
 mod fixture;
+mod lifetime;
 mod local_cache;
 mod memory;
 pub mod origin;
 mod phase;
+mod recent_pages;
 mod server;
 mod shared_cache;
 mod shared_contents;
+pub mod simulated;
 mod single_flight;
 mod staleness;
 mod statistics;
+mod users;
 
 use std::io;
 use std::sync::Arc;
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::origin::{Origin, Pool};
 use cachebench_loadgen::{
-    Access, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, StopFlag, ThreadUsage,
+    Access, Limits, LoadError, PhaseProgress, PhaseResult, StopFlag, ThreadUsage,
 };
 use cachebench_model::plan;
 use cachebench_model::plan::{CachePlace, KeySpace};
@@ -37,6 +42,7 @@ use cachebench_support::threads::runtime;
 use cachebench_traffic::KeyNames;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cached_page::PageKey;
+use lifetime::Lifetime;
 use local_cache::LocalCache;
 use phase::Phase;
 use server::AppServer;
@@ -73,6 +79,7 @@ impl Application {
         keys: &KeySpace,
         cache: &Access,
         origin: &Origin,
+        seed: u64,
     ) -> Result<Self, LoadError> {
         if settings.cache == CachePlace::Near && cache.cluster.is_some() {
             return Err(LoadError::Application(
@@ -82,7 +89,7 @@ impl Application {
         }
         let runtime = RuntimeThread::start()?;
         let statistics =
-            Statistics::new(settings.servers as usize, settings.ttl).map_err(invalid)?;
+            Statistics::new(settings.servers as usize, settings.shortest_ttl()).map_err(invalid)?;
         let mut application = Self {
             settings: settings.clone(),
             servers: Vec::new(),
@@ -90,11 +97,19 @@ impl Application {
             runtime,
             shared: None,
         };
-        for _ in 0..settings.servers {
+        for number in 0..u64::from(settings.servers) {
             let database = origin
                 .pool()
                 .map_err(|error| LoadError::Application(error.to_string()))?;
-            let server = application.server(database, keys, cache)?;
+            let lifetime = |ttl| {
+                Lifetime::new(
+                    settings,
+                    ttl,
+                    origin.measured_page_time(),
+                    seed ^ number << 32,
+                )
+            };
+            let server = application.server(database, keys, cache, &lifetime)?;
             application.servers.push(Arc::new(server));
         }
         if settings.cache.is_shared() {
@@ -113,13 +128,16 @@ impl Application {
         database: Pool,
         keys: &KeySpace,
         cache: &Access,
+        lifetime: &dyn Fn(Duration) -> Lifetime,
     ) -> Result<AppServer<Pool>, LoadError> {
         let settings = &self.settings;
         let has_local = settings.cache.is_in_application_servers();
-        let local = Arc::new(LocalCache::new(has_local.then_some(&settings.local)));
+        let mut local = LocalCache::new(has_local.then_some(&settings.local));
+        local.lifetime = lifetime::of_local_cache(settings, lifetime);
+        let local = Arc::new(local);
         let tracked = has_local.then(|| Arc::clone(&local));
         let connect = || {
-            let (ttl, limit) = (settings.ttl, settings.cache_timeout);
+            let (ttl, limit) = (lifetime(settings.ttl), settings.cache_timeout);
             let statistics = Arc::clone(&self.statistics);
             let shared = Arc::new(SharedCache::new(cache, ttl, limit, tracked, statistics));
             let first = PageKey::new(0, &KeyNames::new(keys));
@@ -161,15 +179,13 @@ impl Application {
         let now = Instant::now();
         let contents = self.servers.iter().map(|server| server.local.contents(now));
         let local: Vec<_> = contents.collect();
-        for (server, pages) in record.servers.iter_mut().zip(&local) {
-            server.cached_pages = pages.len() as u64;
-            server.cached_bytes = pages.iter().map(|(_, bytes)| bytes).sum();
-        }
-        record.memory = memory::of_caches(&local, &shared.pages, shared_bytes);
-        if self.settings.cache == CachePlace::Near && record.memory.distinct_pages > 0 {
-            // Nobody reports changes any more if the cache server stops, so the local caches drop all pages.
-            record.memory.largest_loss = 1.0;
-        }
+        memory::add_to(
+            &mut record,
+            self.settings.cache,
+            &local,
+            &shared.pages,
+            shared_bytes,
+        );
         record
     }
 }
@@ -197,11 +213,10 @@ impl Application {
         let (began, before) = (Instant::now(), self.usage());
         self.statistics.begin(began).map_err(invalid)?;
         let handle = &self.runtime.handle;
-        let (servers, balance) = (&self.servers, self.settings.balance);
-        let finished = handle.block_on(async {
+        let (finished, slow) = handle.block_on(async {
             let phase = Phase::new(
-                servers,
-                balance,
+                &self.servers,
+                &self.settings,
                 &self.statistics,
                 handle,
                 traffic,
@@ -211,27 +226,12 @@ impl Application {
             phase.run(interrupt, progress).await
         })?;
         let usage = self.usage() - before;
-        let (record, reconnects) = self.statistics.record(origin);
-        Ok(PhaseResult {
-            heard: None,
-            application: Some(self.with_memory(record)),
-            known: KeyHistory::default(),
-            taken: vec![finished.taken],
-            due: finished.due,
-            in_flight: finished.in_flight,
-            began_ns: finished.began_ns,
-            ended_ns: finished.ended_ns,
-            workers: 1,
-            cpu_s: usage.cpu_s,
-            delayed_s: usage.delayed_s,
-            spin_s: 0.0,
-            reconnects,
-            fault: finished.fault,
-            interrupted: finished.interrupted,
-            measured: finished
-                .measured
-                .with_queries(self.statistics.queries_by_second()),
-        })
+        let mut result = self
+            .statistics
+            .added_to(finished, slow, origin, Instant::now());
+        result.application = result.application.map(|record| self.with_memory(record));
+        (result.cpu_s, result.delayed_s) = (usage.cpu_s, usage.delayed_s);
+        Ok(result)
     }
 }
 
@@ -336,7 +336,7 @@ mod tests {
             let cache = Server::start(Options::for_tests()).unwrap();
             let access = Access::plain(cache.addr(), LIMITS.reply);
             let origin = Origin::start(&settings.origin, &keys, 1, &stop).unwrap();
-            let application = Application::start(&settings, &keys, &access, &origin).unwrap();
+            let application = Application::start(&settings, &keys, &access, &origin, 1).unwrap();
             let traffic = PhaseTraffic {
                 key_traffic: None,
                 births: None,

@@ -6,39 +6,32 @@
 //! at Facebook" (NSDI 2013).
 
 use std::collections::hash_map::DefaultHasher;
-use std::hash::{BuildHasherDefault, Hash as _, Hasher as _};
+use std::hash::{Hash as _, Hasher as _};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use quick_cache::unsync::{Cache, DefaultLifecycle};
-use quick_cache::{OptionsBuilder, Weighter};
-
+use super::lifetime::Lifetime;
+use super::recent_pages::RecentPages;
 use crate::origin::Page;
 use cachebench_model::plan;
-use cachebench_model::plan::LocalCapacity;
 use cachebench_support::threads::locked;
 
 /// Number of counters for invalidations. Pages with the same counter only prevent each other from being kept for the
 /// moment in which one of them is read.
 const COUNTERS: usize = 4096;
 
-/// The hash function is the same in every run, and so are the evicted pages.
-type FixedHasher = BuildHasherDefault<DefaultHasher>;
-
-type Pages = Cache<Arc<[u8]>, Entry, Size, FixedHasher, DefaultLifecycle<Arc<[u8]>, Entry>>;
-
 /// The pages that an application server keeps in its memory, and the invalidations of all pages. Without settings, no
 /// page is kept.
 #[derive(Debug)]
 pub(super) struct LocalCache {
-    ttl: Duration,
+    pub(super) lifetime: Lifetime,
     /// No code that holds the lock can leave the state half changed.
     state: Mutex<State>,
 }
 
 #[derive(Debug)]
 struct State {
-    pages: Option<Pages>,
+    pages: Option<RecentPages<Arc<[u8]>, Entry>>,
     /// The number of invalidations of the pages that share a counter.
     invalidations: Box<[u64]>,
 }
@@ -47,22 +40,6 @@ struct State {
 struct Entry {
     page: Page,
     expires: Instant,
-}
-
-/// Measures entries in the unit of the capacity.
-#[derive(Debug, Clone, Copy)]
-struct Size {
-    in_bytes: bool,
-}
-
-impl Weighter<Arc<[u8]>, Entry> for Size {
-    fn weight(&self, name: &Arc<[u8]>, entry: &Entry) -> u64 {
-        if self.in_bytes {
-            size(name, &entry.page)
-        } else {
-            1
-        }
-    }
 }
 
 /// Returns the size of a page with its key in bytes.
@@ -81,9 +58,11 @@ impl LocalCache {
     /// Creates an empty cache, or one that never keeps a page.
     pub(super) fn new(settings: Option<&plan::LocalCache>) -> Self {
         Self {
-            ttl: settings.map_or(Duration::ZERO, |settings| settings.ttl),
+            lifetime: settings
+                .map_or(Duration::ZERO, |settings| settings.ttl)
+                .into(),
             state: Mutex::new(State {
-                pages: settings.and_then(|settings| pages(settings.capacity)),
+                pages: settings.map(|settings| RecentPages::new(settings.capacity)),
                 invalidations: vec![0; COUNTERS].into(),
             }),
         }
@@ -93,12 +72,18 @@ impl LocalCache {
     pub(super) fn get(&self, name: &[u8], now: Instant) -> Option<Page> {
         let mut state = locked(&self.state);
         let pages = state.pages.as_mut()?;
-        let entry = pages.get(name)?;
+        let (entry, _) = pages.pages.get(name)?;
         if now < entry.expires {
             return Some(entry.page.clone());
         }
         pages.remove(name);
         None
+    }
+
+    pub(super) fn time_left(&self, name: &[u8], now: Instant) -> Option<Duration> {
+        let state = locked(&self.state);
+        let (entry, _) = state.pages.as_ref()?.pages.peek(name)?;
+        entry.expires.checked_duration_since(now)
     }
 
     /// Must be called before a page is read that will be kept.
@@ -122,8 +107,8 @@ impl LocalCache {
             return;
         }
         if let Some(pages) = &mut state.pages {
-            let expires = now + self.ttl;
-            pages.insert(Arc::clone(name), Entry { page, expires });
+            let (expires, bytes) = (now + self.lifetime.draw(), size(name, &page));
+            pages.insert(Arc::clone(name), Entry { page, expires }, bytes);
         }
     }
 
@@ -147,17 +132,12 @@ impl LocalCache {
         }
     }
 
-    /// Returns the name of each page that has not expired at `now`, with the size of name and page in bytes. Expired
-    /// pages are removed.
+    /// Returns the name of each page that has not expired at `now`, with the size of name and page in bytes.
     pub(super) fn contents(&self, now: Instant) -> Vec<(Arc<[u8]>, u64)> {
-        let mut state = locked(&self.state);
-        let Some(pages) = &mut state.pages else {
-            return Vec::new();
-        };
-        pages.retain(|_, entry| now < entry.expires);
-        let sizes = pages.iter();
-        sizes
-            .map(|(name, entry)| (Arc::clone(name), size(name, &entry.page)))
+        let state = locked(&self.state);
+        let all = state.pages.iter().flat_map(|pages| pages.pages.iter());
+        all.filter(|(_, (entry, _))| now < entry.expires)
+            .map(|(name, (_, bytes))| (Arc::clone(name), *bytes))
             .collect()
     }
 }
@@ -166,28 +146,6 @@ impl State {
     fn invalidations_of(&self, counter: usize) -> u64 {
         self.invalidations.get(counter).copied().unwrap_or_default()
     }
-}
-
-/// Creates the storage for pages. Returns `None` if there is room for none.
-fn pages(capacity: LocalCapacity) -> Option<Pages> {
-    let (capacity, in_bytes) = match capacity {
-        LocalCapacity::Pages(pages) => (pages, false),
-        LocalCapacity::Bytes(bytes) => (bytes, true),
-    };
-    let options = OptionsBuilder::new()
-        .weight_capacity(capacity)
-        .estimated_items_capacity(0)
-        .build()
-        .ok()?;
-    let size = Size { in_bytes };
-    (capacity > 0).then(|| {
-        Cache::with_options(
-            options,
-            size,
-            FixedHasher::default(),
-            DefaultLifecycle::default(),
-        )
-    })
 }
 
 fn counter(name: &[u8]) -> usize {
@@ -199,6 +157,7 @@ fn counter(name: &[u8]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::LocalCapacity;
 
     fn cache(capacity: LocalCapacity) -> LocalCache {
         let ttl = Duration::from_secs(10);

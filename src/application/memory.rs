@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use cachebench_model::recording::application::CacheMemory;
+use cachebench_model::plan::CachePlace;
+use cachebench_model::recording::application::{ApplicationRecord, CacheMemory};
 
 /// The pages in the cache of one application server: the name of each, and the size of name and page in bytes.
 pub(super) type LocalPages = Vec<(Arc<[u8]>, u64)>;
@@ -22,9 +23,28 @@ enum Server {
     Cache(usize),
 }
 
+/// Adds the contents of all caches to `record`. See [`of_caches`] for the arguments.
+pub(super) fn add_to(
+    record: &mut ApplicationRecord,
+    place: CachePlace,
+    local: &[LocalPages],
+    shared: &[(Arc<[u8]>, usize)],
+    shared_bytes: u64,
+) {
+    for (server, pages) in record.servers.iter_mut().zip(local) {
+        server.cached_pages = pages.len() as u64;
+        server.cached_bytes = pages.iter().map(|(_, bytes)| bytes).sum();
+    }
+    record.memory = of_caches(local, shared, shared_bytes);
+    if place == CachePlace::Near && record.memory.distinct_pages > 0 {
+        // Nobody reports changes any more if the cache server stops, so the local caches drop all pages.
+        record.memory.largest_loss = 1.0;
+    }
+}
+
 /// Returns the memory of all caches. `shared` contains the name of each page in the cache servers, with the number of
 /// the server that holds it, and `shared_bytes` is their memory.
-pub(super) fn of_caches(
+fn of_caches(
     local: &[LocalPages],
     shared: &[(Arc<[u8]>, usize)],
     shared_bytes: u64,

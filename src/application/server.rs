@@ -10,7 +10,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 use super::cached_page::PageKey;
 use super::local_cache::{LeaseToken, LocalCache};
@@ -19,7 +19,12 @@ use super::single_flight::SingleFlight;
 use super::statistics::{Statistics, Tier};
 use crate::origin::{Answer, OriginError, Page, Pool};
 use cachebench_model::plan;
-use cachebench_model::plan::{CachePlace, OnWrite};
+use cachebench_model::plan::{CachePlace, OnWrite, Protection};
+
+/// A server that waits for the query of another one looks for the page so often.
+const POLL: Duration = Duration::from_millis(10);
+/// A lock must outlast its query, however long that waits for a connection. Its holder removes it.
+const LOCK_LENGTH: Duration = Duration::from_secs(3600);
 
 /// The database as an application server uses it. Tests use one whose answers they control.
 pub(super) trait Database: Send + Sync + 'static {
@@ -54,6 +59,7 @@ pub(super) struct AppServer<D> {
     database: D,
     place: CachePlace,
     on_write: OnWrite,
+    protection: Protection,
     pub(super) local: Arc<LocalCache>,
     shared: Option<Arc<SharedCache>>,
     /// The queries that several requests share; `None` if each request that misses has its own.
@@ -74,57 +80,87 @@ impl<D: Database> AppServer<D> {
             database,
             place: settings.cache,
             on_write: settings.on_write,
+            protection: settings.protection,
             local,
             shared,
-            flights: settings.single_flight.then(SingleFlight::default),
+            flights: settings
+                .protection
+                .shares_queries()
+                .then(SingleFlight::default),
             statistics,
         }
     }
 
-    /// Returns a page, and where it was found. Queries that take longer than `limit` are given up.
-    pub(super) async fn view(
-        self: &Arc<Self>,
-        key: &PageKey,
-        limit: Duration,
-    ) -> (Tier, Result<Page, Failure>) {
+    /// Returns a page, and where it was found. Its query goes on if the user gives up, as do the updates of rows.
+    pub(super) async fn view(self: &Arc<Self>, key: &PageKey) -> (Tier, Result<Page, Failure>) {
         if let Some(page) = self.local.get(&key.name, Instant::now()) {
+            if self.shared.is_none() && self.local.lifetime.refreshes() {
+                self.refresh_in_background(key);
+            }
             return (Tier::Local, Ok(page));
         }
         if let Some(page) = self.read_shared(key).await {
+            if self
+                .shared
+                .as_ref()
+                .is_some_and(|shared| shared.lifetime.refreshes())
+            {
+                self.refresh_in_background(key);
+            }
             return (Tier::Shared, Ok(page));
         }
-        (Tier::Database, self.load(key, limit).await)
+        (Tier::Database, self.load(key).await)
+    }
+
+    fn refresh_in_background(self: &Arc<Self>, key: &PageKey) {
+        let (server, key) = (Arc::clone(self), key.clone());
+        tokio::spawn(async move {
+            if server.is_due(&key).await {
+                // Nobody waits for the page, and after a failure the next hit tries again.
+                let _ = server.load(&key).await;
+            }
+        });
+    }
+
+    /// Whether a hit on the page starts a query.
+    async fn is_due(&self, key: &PageKey) -> bool {
+        let (left, lifetime) = match &self.shared {
+            Some(shared) => (shared.time_left(&key.name).await, &shared.lifetime),
+            None => (
+                self.local.time_left(&key.name, Instant::now()),
+                &self.local.lifetime,
+            ),
+        };
+        left.is_some_and(|left| lifetime.is_due(left))
     }
 
     /// Changes the row of a page, and then the caches. The caches are also changed if the user does not wait for the
     /// answer any more.
-    pub(super) async fn update(
-        self: &Arc<Self>,
-        key: &PageKey,
-        limit: Duration,
-    ) -> Result<(), Failure> {
+    pub(super) async fn update(self: &Arc<Self>, key: &PageKey) -> Result<(), Failure> {
         let (server, key) = (Arc::clone(self), key.clone());
-        let update = tokio::spawn(async move { server.update_row_and_caches(&key, limit).await });
+        let update = tokio::spawn(async move { server.update_row_and_caches(&key).await });
         update.await.unwrap_or(Err(Failure::Timeout))
     }
 
-    async fn update_row_and_caches(
-        self: &Arc<Self>,
-        key: &PageKey,
-        limit: Duration,
-    ) -> Result<(), Failure> {
-        let result = match timeout(limit, self.database.update(key.number)).await {
-            Ok(answer) => answer.result.map_err(Failure::Database),
-            Err(_) => Err(Failure::Timeout),
-        };
+    async fn update_row_and_caches(self: &Arc<Self>, key: &PageKey) -> Result<(), Failure> {
+        let result = self
+            .database
+            .update(key.number)
+            .await
+            .result
+            .map_err(Failure::Database);
         if let Ok(version) = &result {
-            self.statistics.updated(key.number, *version);
+            self.statistics
+                .updated(key.number, *version, Instant::now());
+        }
+        if self.on_write == OnWrite::Nothing {
+            return result.map(|_| ());
         }
         // After an error, it is unknown whether the row has changed.
         self.local.invalidate(&key.name);
         if result.is_ok() && self.on_write == OnWrite::WriteThrough {
             let token = self.local.token(&key.name);
-            if let Ok((_, true)) = self.query_and_store(key, token, limit).await {
+            if let Ok((_, true)) = self.query_and_store(key, token).await {
                 return Ok(());
             }
         }
@@ -145,13 +181,10 @@ impl<D: Database> AppServer<D> {
     }
 
     /// Gets a page from the database and stores it in the caches. This goes on if the user gives up.
-    async fn load(self: &Arc<Self>, key: &PageKey, limit: Duration) -> Result<Page, Failure> {
+    async fn load(self: &Arc<Self>, key: &PageKey) -> Result<Page, Failure> {
         let (server, wanted) = (Arc::clone(self), key.clone());
         let token = self.local.token(&key.name);
-        let load = async move {
-            let loaded = server.query_and_store(&wanted, token, limit).await;
-            loaded.map(|(page, _)| page)
-        };
+        let load = async move { server.query_in_turn(&wanted, token).await };
         // After an invalidation, the token is another one, and so is the query.
         let page = match &self.flights {
             Some(flights) => flights.join((key.number, token), load).await,
@@ -160,17 +193,48 @@ impl<D: Database> AppServer<D> {
         page.unwrap_or(Err(Failure::Timeout))
     }
 
+    /// With a lock, only one server queries the page, and the others wait until it is in the cache.
+    async fn query_in_turn(&self, key: &PageKey, token: LeaseToken) -> Result<Page, Failure> {
+        let Some(shared) = self
+            .shared
+            .as_ref()
+            .filter(|_| self.protection.takes_lock())
+        else {
+            return Ok(self.query_and_store(key, token).await?.0);
+        };
+        loop {
+            let has_lock = shared.lock(&key.name, LOCK_LENGTH).await;
+            // The last holder of the lock may have stored the page just now.
+            let stored = match self.read_shared(key).await {
+                Some(_) if has_lock && self.is_due(key).await => None,
+                stored => stored,
+            };
+            let page = match stored {
+                Some(page) => Ok(page),
+                None if has_lock => self.query_and_store(key, token).await.map(|(page, _)| page),
+                None => {
+                    sleep(POLL).await;
+                    continue;
+                }
+            };
+            if has_lock {
+                shared.unlock(&key.name).await;
+            }
+            return page;
+        }
+    }
+
     /// Queries a page and stores it in the caches, unless it has been invalidated since `token` was taken. Returns the
     /// page, and whether it was stored.
     async fn query_and_store(
         &self,
         key: &PageKey,
         token: LeaseToken,
-        limit: Duration,
     ) -> Result<(Page, bool), Failure> {
-        let answer = timeout(limit, self.database.page(key.number)).await;
-        let answer = answer.map_err(|_| Failure::Timeout)?;
-        self.statistics.queried(key.number, &answer);
+        self.statistics.asked(Instant::now());
+        let answer = self.database.page(key.number).await;
+        self.statistics
+            .queried(key.number, answer.version(), Instant::now());
         let page = answer.result.map_err(Failure::Database)?;
         if !self.local.is_current(token) {
             return Ok((page, false));
@@ -289,12 +353,12 @@ mod tests {
 
         /// Returns where a server found the page, and the version of the page.
         async fn view(&self, server: usize) -> (Tier, u64) {
-            let (tier, page) = self.servers[server].view(&self.key, LIMIT).await;
+            let (tier, page) = self.servers[server].view(&self.key).await;
             (tier, page.unwrap().version.unwrap())
         }
 
         async fn update(&self, server: usize) {
-            self.servers[server].update(&self.key, LIMIT).await.unwrap();
+            self.servers[server].update(&self.key).await.unwrap();
         }
 
         /// Requests the page until it has this version and comes from this tier.
@@ -305,7 +369,10 @@ mod tests {
         }
 
         fn cache_errors(&self) -> u64 {
-            self.statistics.record(Instant::now()).0.cache_errors
+            self.statistics
+                .record(Instant::now(), Instant::now())
+                .0
+                .cache_errors
         }
     }
 
@@ -350,18 +417,20 @@ mod tests {
             (CachePlace::Global, true),
             (CachePlace::Near, true),
         ] {
-            let shop = Shop::open(place, |settings| settings.single_flight = single_flight);
+            let shop = Shop::open(place, |settings| {
+                settings.protection = Protection::of_flag(single_flight)
+            });
             run(async {
                 shop.connect().await;
                 let closed = shop.rows.gate.write().await;
                 let (server, key) = (Arc::clone(&shop.servers[0]), shop.key.clone());
-                let before = tokio::spawn(async move { server.view(&key, LIMIT).await.1 });
+                let before = tokio::spawn(async move { server.view(&key).await.1 });
                 while shop.rows.queries.load(Relaxed) == 0 {
                     sleep(Duration::from_millis(1)).await;
                 }
                 shop.update(0).await;
                 let (server, key) = (Arc::clone(&shop.servers[0]), shop.key.clone());
-                let after = tokio::spawn(async move { server.view(&key, LIMIT).await.1 });
+                let after = tokio::spawn(async move { server.view(&key).await.1 });
                 while shop.rows.queries.load(Relaxed) == 1 {
                     sleep(Duration::from_millis(1)).await;
                 }
@@ -381,7 +450,7 @@ mod tests {
             shop.connect().await;
             let closed = shop.rows.gate.write().await;
             let (server, key) = (Arc::clone(&shop.servers[1]), shop.key.clone());
-            let before = tokio::spawn(async move { server.view(&key, LIMIT).await.1 });
+            let before = tokio::spawn(async move { server.view(&key).await.1 });
             while shop.rows.queries.load(Relaxed) == 0 {
                 sleep(Duration::from_millis(1)).await;
             }
@@ -445,7 +514,7 @@ mod tests {
     fn without_single_flight_every_miss_is_a_query() {
         for (single_flight, queries) in [(true, 1), (false, 20)] {
             let shop = Shop::open(CachePlace::Local, |settings| {
-                settings.single_flight = single_flight;
+                settings.protection = Protection::of_flag(single_flight);
             });
             run(async {
                 let closed = shop.rows.gate.write().await;
@@ -453,7 +522,7 @@ mod tests {
                 let mut views = JoinSet::new();
                 for _ in 0..20 {
                     let (server, key) = (Arc::clone(&shop.servers[0]), shop.key.clone());
-                    views.spawn(async move { server.view(&key, LIMIT).await.1 });
+                    views.spawn(async move { server.view(&key).await.1 });
                 }
                 while shop.rows.queries.load(Relaxed) < queries {
                     sleep(Duration::from_millis(1)).await;
@@ -535,7 +604,7 @@ mod tests {
                     let key = product(number);
                     tiers.push((
                         master(&access, &key.name),
-                        servers[server].view(&key, LIMIT).await.0,
+                        servers[server].view(&key).await.0,
                     ));
                 }
                 tiers

@@ -19,6 +19,7 @@ use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 
 use super::cached_page::{decode, encode};
+use super::lifetime::Lifetime;
 use super::local_cache::LocalCache;
 use super::shared_contents::master;
 use super::statistics::Statistics;
@@ -35,8 +36,7 @@ const RETRY: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(super) struct SharedCache {
     access: Access,
-    /// The time to live of a page.
-    ttl: Duration,
+    pub(super) lifetime: Lifetime,
     /// Time limit for a command.
     limit: Duration,
     /// The local cache that the cache server keeps right by invalidation messages, if it does.
@@ -86,18 +86,18 @@ impl Drop for OpenConnection {
 }
 
 impl SharedCache {
-    /// Creates a client that connects when it is first used. Pages get the time to live `ttl`, and commands the time
+    /// Creates a client that connects when it is first used. Commands get the time
     /// limit `limit`. If `tracked` is given, the cache server reports changed pages, which are removed from there.
     pub(super) fn new(
         access: &Access,
-        ttl: Duration,
+        lifetime: impl Into<Lifetime>,
         limit: Duration,
         tracked: Option<Arc<LocalCache>>,
         statistics: Arc<Statistics>,
     ) -> Self {
         Self {
             access: access.clone(),
-            ttl,
+            lifetime: lifetime.into(),
             limit,
             tracked,
             statistics,
@@ -115,11 +115,30 @@ impl SharedCache {
 
     /// Stores a page for its time to live.
     pub(super) async fn set(self: &Arc<Self>, name: &[u8], page: &Page) {
-        let ttl_ms = u64::try_from(self.ttl.as_millis())
-            .unwrap_or(u64::MAX)
-            .max(1);
+        let ttl_ms = milliseconds(self.lifetime.draw());
         self.ask(name, &Cmd::pset_ex(name, encode(page), ttl_ms))
             .await;
+    }
+
+    pub(super) async fn time_left(self: &Arc<Self>, name: &[u8]) -> Option<Duration> {
+        match self.ask(name, &Cmd::pttl(name)).await? {
+            Value::Int(left_ms) => Some(Duration::from_millis(left_ms.try_into().ok()?)),
+            _ => None,
+        }
+    }
+
+    /// Takes the lock for the query of a page, which ends by itself after `length`. Returns false if another server has it. A cache
+    /// that cannot be used keeps nobody from querying.
+    pub(super) async fn lock(self: &Arc<Self>, name: &[u8], length: Duration) -> bool {
+        let lock = lock_name(name);
+        let mut command = Cmd::set(&lock, 1);
+        command.arg("NX").arg("PX").arg(milliseconds(length));
+        self.ask(&lock, &command).await != Some(Value::Nil)
+    }
+
+    pub(super) async fn unlock(self: &Arc<Self>, name: &[u8]) {
+        let lock = lock_name(name);
+        self.ask(&lock, &Cmd::del(&lock)).await;
     }
 
     /// Deletes a page. Application servers that track the page get an invalidation message, even if it is missing.
@@ -251,6 +270,14 @@ impl SharedCache {
         within(self.limit, look_up.exec_async(&mut opened.connection)).await?;
         Ok(opened)
     }
+}
+
+fn lock_name(page: &[u8]) -> Vec<u8> {
+    [page, b":lock"].concat()
+}
+
+fn milliseconds(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1)
 }
 
 /// Waits for an answer of the cache server, but at most for the time `limit`.

@@ -9,7 +9,8 @@ use hdrhistogram::Histogram;
 use hdrhistogram::errors::CreationError;
 
 use super::staleness::{Commit, RowVersions};
-use crate::origin::{Answer, Page};
+use crate::origin::Answer;
+use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::schedule::nanoseconds;
 use cachebench_loadgen::seconds::BySecond;
 use cachebench_model::recording::application::{
@@ -53,6 +54,7 @@ struct State {
 struct PhaseStatistics {
     servers: Vec<ApplicationServer>,
     queries: u64,
+    asked_queries: u64,
     queries_by_second: BySecond,
     duplicate_queries: u64,
     updates: u64,
@@ -85,14 +87,16 @@ impl Statistics {
         Ok(())
     }
 
-    /// Returns the results of the phase, which ends now, and the number of connections to the cache server that were
+    /// Returns the results of the phase, which ends at `now`, and the number of connections to the cache server that were
     /// lost and established again. All times of the timeline count from `origin`.
-    pub(super) fn record(&self, origin: Instant) -> (ApplicationRecord, u64) {
+    pub(super) fn record(&self, origin: Instant, now: Instant) -> (ApplicationRecord, u64) {
         let state = self.lock();
         let phase = &state.phase;
         let record = ApplicationRecord {
             servers: phase.servers.clone(),
             queries: phase.queries,
+            asked_queries: Some(phase.asked_queries),
+            slow_requests: None,
             duplicate_queries: phase.duplicate_queries,
             updates: phase.updates,
             cache_errors: phase.cache_errors,
@@ -101,21 +105,47 @@ impl Statistics {
             stale_reads: (!phase.lacks_versions).then_some(phase.stale_reads),
             stale_age: Latency::of(&phase.stale_age),
             memory: Default::default(),
-            timeline: phase.timeline.intervals(origin, Instant::now()),
+            timeline: phase.timeline.intervals(origin, now),
         };
         (record, phase.reconnects)
     }
 
-    pub(super) fn queries_by_second(&self) -> BySecond {
-        self.lock().phase.queries_by_second.clone()
+    /// Completes the `result` of the users, of whose requests so many were `slow`.
+    pub(super) fn added_to(
+        &self,
+        result: PhaseResult,
+        slow: u64,
+        origin: Instant,
+        now: Instant,
+    ) -> PhaseResult {
+        let (record, reconnects) = self.record(origin, now);
+        PhaseResult {
+            application: Some(ApplicationRecord {
+                slow_requests: Some(slow),
+                ..record
+            }),
+            reconnects,
+            measured: result
+                .measured
+                .with_queries(self.lock().phase.queries_by_second.clone()),
+            ..result
+        }
     }
 
-    /// Counts the answer of the database to a query for the page `key`.
-    pub(super) fn queried(&self, key: u64, answer: &Answer<Page>) {
-        let (mut state, now) = (self.lock(), Instant::now());
+    pub(super) fn asked(&self, now: Instant) {
+        let phase = &mut self.lock().phase;
+        phase.asked_queries += 1;
+        phase
+            .timeline
+            .change(now, |interval| interval.asked_queries += 1);
+    }
+
+    /// Counts the answer of the database to a query for the page `key`. Its result is the version of the row.
+    pub(super) fn queried(&self, key: u64, answer: Answer<Option<u64>>, now: Instant) {
+        let mut state = self.lock();
         let State { rows, phase } = &mut *state;
         let is_answered = answer.result.is_ok();
-        let version = answer.result.as_ref().ok().and_then(|page| page.version);
+        let version = answer.result.ok().flatten();
         let is_duplicate = is_answered && rows.answered(key, version, now);
         phase.timeline.change(now, |interval| {
             interval.queries += u64::from(is_answered);
@@ -136,10 +166,10 @@ impl Statistics {
         }
     }
 
-    /// Counts a change of the row `key`, which was committed just now.
-    pub(super) fn updated(&self, key: u64, version: Option<u64>) {
+    /// Counts a change of the row `key`, which was committed at `now`.
+    pub(super) fn updated(&self, key: u64, version: Option<u64>, now: Instant) {
         let mut state = self.lock();
-        state.rows.changed(key, version, Instant::now());
+        state.rows.changed(key, version, now);
         state.phase.updates += 1;
     }
 
@@ -148,8 +178,9 @@ impl Statistics {
         self.lock().rows.newest(key)
     }
 
-    /// Counts a page view on the application server `server`. `stale` is the age of the change that the page lacks.
-    pub(super) fn viewed(&self, server: usize, tier: Tier, stale: Option<Duration>) {
+    /// Counts a page view on the application server `server`. `stale` has the age of the change that the page lacks,
+    /// and the time of the view.
+    pub(super) fn viewed(&self, server: usize, tier: Tier, stale: Option<(Duration, Instant)>) {
         let mut state = self.lock();
         let phase = &mut state.phase;
         if let Some(server) = phase.servers.get_mut(server) {
@@ -160,11 +191,11 @@ impl Statistics {
                 Tier::Database => server.misses += 1,
             }
         }
-        if let Some(age) = stale {
+        if let Some((age, now)) = stale {
             phase.stale_reads += 1;
             phase
                 .timeline
-                .change(Instant::now(), |interval| interval.stale_reads += 1);
+                .change(now, |interval| interval.stale_reads += 1);
             phase.stale_age.saturating_record(nanoseconds(age));
         }
     }
@@ -191,6 +222,7 @@ impl PhaseStatistics {
         Ok(Self {
             servers: vec![ApplicationServer::default(); servers],
             queries: 0,
+            asked_queries: 0,
             queries_by_second: BySecond::default(),
             duplicate_queries: 0,
             updates: 0,
@@ -259,6 +291,7 @@ impl Timeline {
 fn merged(pair: &[OriginInterval]) -> OriginInterval {
     let sum = |mut sum: OriginInterval, next: &OriginInterval| {
         sum.queries += next.queries;
+        sum.asked_queries += next.asked_queries;
         sum.duplicate_queries += next.duplicate_queries;
         sum.stale_reads += next.stale_reads;
         sum.connection_wait_max_s = sum.connection_wait_max_s.max(next.connection_wait_max_s);

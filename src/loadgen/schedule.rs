@@ -147,6 +147,16 @@ impl Schedule {
         Some(due_ns)
     }
 
+    /// When the generated request that [`take`](Self::take) returns next is due; `None` after the last one.
+    #[inline]
+    pub fn next_due_ns(&self, now_ns: u64) -> Option<u64> {
+        let due_ns = self
+            .open
+            .as_ref()
+            .map_or(now_ns, |open| open.behind.next_ns);
+        (due_ns < self.end_ns && self.taken < self.count).then_some(due_ns)
+    }
+
     /// In a closed loop of generated requests, takes up to `limit` of them and returns their number. All are due now.
     #[inline]
     pub(super) fn take_at_once(&mut self, limit: u64, now_ns: u64) -> Option<u64> {

@@ -57,7 +57,8 @@ impl Plan {
     }
 
     /// Adds the groups `read`, `unread` and `flooded` for the keys before and in the first flood, unless the workload has groups of its own.
-    pub fn imply_groups(&mut self) {
+    /// `observes_reads` says whether the run can still tell which keys were read, unlike a stored one.
+    pub fn imply_groups(&mut self, observes_reads: bool) {
         let has_own = self.survival.groups.len() > self.keys.spaces.len();
         if has_own || self.following.source == SurvivalSource::Declined {
             return;
@@ -95,8 +96,8 @@ impl Plan {
         let mut reading = earlier.clone().filter(|load| load.reads());
         let is_drawn = !self.phases[flood].beside
             && !read.is_empty()
-            && !reading.any(|load| load.keys == read && load.takes_each_key());
-        let is_observed = is_drawn && !written.is_empty();
+            && !reading.any(|load| load.keys == read && load.reads_each_key());
+        let is_observed = observes_reads && is_drawn && !written.is_empty();
         let groups = [
             ("read", read, is_observed.then_some(true)),
             (

@@ -50,7 +50,15 @@ pub const REQUESTS: u64 = 1_000_000_000_000;
 /// The maximum number of connections that a phase can open.
 pub const CLIENTS: u64 = 10_000;
 /// The maximum number of application servers.
-pub const APPLICATION_SERVERS: u64 = 64;
+pub const APPLICATION_SERVERS: u64 = 1000;
+/// The maximum number of database connections of all application servers in a run, where each has a thread.
+pub const CONNECTIONS_IN_RUN: u64 = 4096;
+/// The maximum number of requests that an application with a `rate` has at the same time.
+pub const USERS: u32 = 1_000_000;
+/// The maximum number of pages of a simulated application.
+pub const SIMULATED_PAGES: u64 = 50_000_000;
+/// The maximum size of a page in bytes.
+pub const PAGE_BYTES: u64 = 16 << 20;
 /// The maximum number of database connections of an application server.
 pub const DATABASE_CONNECTIONS: u64 = 64;
 /// The shortest and the longest time that the query for a page of the shop can take on an idle database.

@@ -74,15 +74,19 @@ impl PatternUsage {
 /// What a command does to the keys of a pattern. Commands with the same effect can replace each other, as UNLINK can replace DEL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Effect {
-    /// It removes a key or a named element.
+    /// It removes a key.
     Invalidation,
+    /// It removes named elements.
+    Removal,
+    /// It takes elements from an end of a collection.
+    Pop,
     /// It cuts a collection to a length or an age.
     Trim,
     /// It restarts the TTL of a key that has been used since it got its TTL.
     Renewal,
     /// It sets the TTL of a field.
     FieldTtl,
-    /// It changes a counter, or replaces a value that is as short as a version number.
+    /// It changes a counter or a hash that was read, or replaces a value that is as short as a version number.
     Bump,
     /// It stores a value or elements.
     Write,

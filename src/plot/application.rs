@@ -45,7 +45,8 @@ pub(super) fn draw(recording: &Recording) -> Option<Svg> {
                         response_times,
                     )
                 },
-                row("queries/s", |interval| interval.queries),
+                row("queries asked/s", |interval| interval.asked_queries),
+                row("queries answered/s", |interval| interval.queries),
                 row("duplicates/s", |interval| interval.duplicate_queries),
                 row("stale reads/s", |interval| interval.stale_reads),
             ],

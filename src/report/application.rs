@@ -28,7 +28,9 @@ pub struct ApplicationFigures {
     pub miss_ratio: Option<Estimate>,
     /// Page queries to the database per second.
     pub queries_per_s: Option<Estimate>,
-    /// Share of these queries whose answer was already known.
+    /// Page queries per second that the application asked for, including those that the database never answered.
+    pub asked_per_s: Option<Estimate>,
+    /// Share of the answered queries whose answer was already known.
     pub duplicate_share: Option<Estimate>,
     /// Median time that the database took for a page query, in seconds. Busy processors make it longer than planned.
     pub query_time_s: Option<f64>,
@@ -75,6 +77,9 @@ impl ApplicationFigures {
             miss_ratio: each(&|phase, _| share(phase.misses, phase.hits + phase.misses)),
             queries_per_s: each(&|phase, one| {
                 (phase.elapsed_s > 0.0).then(|| one.queries as f64 / phase.elapsed_s)
+            }),
+            asked_per_s: each(&|phase, one| {
+                Some(one.asked_queries.filter(|_| phase.elapsed_s > 0.0)? as f64 / phase.elapsed_s)
             }),
             duplicate_share: each(&|_, one| share(one.duplicate_queries, one.queries)),
             query_time_s: queries

@@ -62,6 +62,8 @@ fn application(k: u64) -> ApplicationRecord {
         servers: Vec::new(),
         queries: 50 * k,
         duplicate_queries: 11 * k,
+        asked_queries: Some(70 * k),
+        slow_requests: Some(0),
         updates: 0,
         cache_errors: 7 * k,
         query_time: Latency::none(),
@@ -345,11 +347,6 @@ fn truth() -> BTreeMap<String, f64> {
         ("mix.recovery", 1.5),
         ("mix.recovery.old_rate", 2.25),
         ("mix.duplicates", 30.0),
-        ("mix.queries", 150.0),
-        ("mix.duplicate_queries", 33.0),
-        ("mix.stale_reads", 39.0),
-        ("mix.stale_age.max", 0.006),
-        ("mix.cache_memory", 5300.0),
         ("mix.cache_errors", 21.0),
         ("mix.missing_fields", 33.0),
         ("mix.left_out", 0.25), ("mix.refills", 8.0), ("mix.made_up_refills", 0.25),
@@ -382,6 +379,7 @@ fn truth() -> BTreeMap<String, f64> {
         times("mix.get.latency", 0.5, 0),
         times("mix.delivery", 2.0, 18),
         totals(),
+        of_application(),
         times("mix.connect", 3.0, 0),
         times("mix.tls_handshake", 2.0, 0),
     ];
@@ -570,4 +568,17 @@ fn one_name_has_one_right_value_in_all_commands() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+fn of_application() -> Vec<(String, f64)> {
+    let numbers = [
+        ("mix.queries", 150.0),
+        ("mix.duplicate_queries", 33.0),
+        ("mix.asked_queries", 210.0),
+        ("mix.slow_share", 0.0),
+        ("mix.stale_reads", 39.0),
+        ("mix.stale_age.max", 0.006),
+        ("mix.cache_memory", 5300.0),
+    ];
+    numbers.map(|(name, value)| (name.to_owned(), value)).into()
 }

@@ -56,7 +56,7 @@ impl Run<'_> {
         let (Some(settings), Some(origin)) = (settings, &self.origin) else {
             return Ok(None);
         };
-        let started = Application::start(settings, &self.plan.keys, cache, origin);
+        let started = Application::start(settings, &self.plan.keys, cache, origin, self.plan.seed);
         let started = started.map(Some);
         started.map_err(|error| RunEnd::Failed(RunError::Target(error.to_string())))
     }

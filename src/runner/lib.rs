@@ -34,6 +34,7 @@ mod reconcile;
 mod repetition;
 mod scale;
 mod shown_errors;
+pub mod simulated_application;
 mod slot_load;
 mod stalls;
 mod stranded_pages;

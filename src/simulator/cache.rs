@@ -272,6 +272,14 @@ impl SimulatedCache {
         }
     }
 
+    /// Deletes all keys that take memory.
+    pub(super) fn clear(&mut self) {
+        let deleted = self
+            .stored()
+            .map(|(key, _)| Request::new((self.cache.now_ms, 0), key, Kind::Delete));
+        self.run(&Vec::from_iter(deleted));
+    }
+
     /// Takes this much memory from the keys, if the size of the cache is in bytes.
     pub(super) fn reserve(&mut self, bytes: u64) {
         self.cache.reserved_bytes = bytes;

@@ -130,7 +130,7 @@ fn is_table_with_sizes(load: &Load) -> bool {
     trace.is_some_and(|trace| trace.format != TraceFormat::Monitor && !trace.lacks_sizes())
 }
 
-fn of_variant(plan: &Plan, setting: CacheSetting, share: f64) -> Option<SimulatedCache> {
+pub(super) fn of_variant(plan: &Plan, setting: CacheSetting, share: f64) -> Option<SimulatedCache> {
     let cache = SimulatedCache::of(setting, plan.seed)?
         .with_slabs(Slabs::of(plan, setting, share))
         .with_headers(header_bytes(plan, setting.size))

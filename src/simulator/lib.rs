@@ -30,6 +30,7 @@ mod lifetimes;
 pub mod loads;
 pub mod long_run;
 mod lru_curve;
+pub mod masters;
 mod memcached;
 pub mod miniature;
 mod optimal;
@@ -293,12 +294,12 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     {
         return Err(SimulateError::BeladyInBytes);
     }
+    if plan.application.is_some() {
+        return Err(SimulateError::Application);
+    }
     Mode::Simulate
         .check(plan)
-        .map_err(|why| match plan.application {
-            Some(_) => SimulateError::Application,
-            None => SimulateError::Directive(why),
-        })?;
+        .map_err(SimulateError::Directive)?;
     let keys = KeyForms::of(plan).keys;
     if keys > KEYS_MAX {
         return Err(SimulateError::TooManyKeys(keys));

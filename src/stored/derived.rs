@@ -12,7 +12,7 @@ pub(crate) fn complete(experiment: &mut Experiment, behaviour: u32) {
     experiment.later_labels.extend(later_labels);
     for plan in experiment.plans_mut() {
         // Metrics can name the implied groups, and can imply the check of survival.
-        plan.imply_groups();
+        plan.imply_groups(false);
         read_metrics_from_texts(plan);
         if plan.following.source != SurvivalSource::Implied {
             plan.imply_survival();

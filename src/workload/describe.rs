@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::directives::{NO_EVICTION, POLICY};
 use super::ttl::writes_without;
 use super::warnings;
+use cachebench_model::plan::Protection;
 use cachebench_model::plan::experiment::ONLY;
 use cachebench_model::plan::{
     Action, Application, Capacity, ClusterAction, ClusterPipeline, Contents, Database, Directive,
@@ -113,11 +114,21 @@ fn of_all(experiment: &Experiment, text: impl Fn(&Plan) -> String) -> Vec<String
 /// The application servers, such as `3 application servers, ttl 30s`.
 fn application(application: &Application) -> String {
     let Application { servers, ttl, .. } = application;
-    let flight = match application.single_flight {
-        true => ", single flight",
-        false => "",
+    let protection = match application.protection {
+        Protection::None => "",
+        Protection::SingleFlight => ", single flight",
+        Protection::Lock => ", a lock for each query",
+        Protection::StaleWhileRevalidate => ", stale while revalidate",
+        Protection::EarlyRefresh => ", early refresh",
     };
-    format!("{servers} application servers, ttl {}{flight}", time(*ttl))
+    let jitter = match application.ttl_jitter {
+        0.0 => String::new(),
+        share => format!(" ± {:.0}%", 100.0 * share),
+    };
+    format!(
+        "{servers} application servers, ttl {}{jitter}{protection}",
+        time(*ttl)
+    )
 }
 
 /// The database behind an application.
@@ -127,6 +138,7 @@ fn database(origin: &Origin) -> String {
         Database::Spawn { program, page_time } => {
             format!("{}, {} for a page", program.display(), time(*page_time))
         }
+        Database::Fixed { page_time, .. } => format!("a fixed {} for a page", time(*page_time)),
         Database::Postgres { url, .. } => url.clone(),
     };
     let connections = counted(origin.connections.into(), "connection");

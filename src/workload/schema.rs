@@ -89,6 +89,8 @@ mod tests {
         const FOR_OTHER_SERVERS: &str = "allow args ca certificate client_name cluster directives endpoint env match password_env postgres \
             program protocol query scale sentinels server_name spawn tls up_to url";
         const ONLY_FOR_WORDING: [&str; 3] = ["labels", "metrics", "variants"];
+        // No release can record a baseline with these. They join `gated/` when the next release is pinned.
+        const NOT_RELEASED: [&str; 3] = ["page_size", "protection", "update_time"];
         fn remove_used(value: &Value, unused: &mut BTreeSet<String>) {
             for (key, inner) in value.as_object().into_iter().flatten() {
                 unused.remove(key);
@@ -110,7 +112,7 @@ mod tests {
             let text = std::fs::read_to_string(file.unwrap()).unwrap();
             remove_used(&json_of(&yaml::read(&text, 0).unwrap()), &mut unused);
         }
-        for key in ONLY_FOR_WORDING {
+        for key in ONLY_FOR_WORDING.into_iter().chain(NOT_RELEASED) {
             unused.remove(key);
         }
         unused.retain(|key| !FOR_OTHER_SERVERS.split(' ').any(|other| other == key));

@@ -24,9 +24,9 @@ use cachebench_model::limits;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
     self, Balance, CachePlace, ClockKind, ClusterPipeline, Effect, Hashing, KeyChoice, KeyHash,
-    KeyRequest, KeyType, LostReplies, NewEachWrite, OnWrite, Protocol, Rate, ReadFrom, Resend,
-    Speed, Split, Subscription, SurvivalCsv, Template, Threads, TimeNotation, TraceOperation, Ttl,
-    Verification,
+    KeyRequest, KeyType, LostReplies, NewEachWrite, OnWrite, Protection, Protocol, Rate, ReadFrom,
+    Resend, Speed, Split, Subscription, SurvivalCsv, Template, Threads, TimeNotation,
+    TraceOperation, Ttl, Verification,
 };
 use cachebench_support::words;
 
@@ -112,7 +112,7 @@ settings! {
         /// can a setting of one key space, such as `pages.ttl`.
         /// For a cluster, `client` can be compared too, as in `{ client: [redis-py-8.2, ioredis-6] }`, for a cluster that cachebench
         /// starts also `masters` and `replicas`, and for an `application`, its settings `cache`, `servers`, `balance`, `on_write` and
-        /// `single_flight`. Every combination of values is a variant, which runs on an empty server. Variants with the same load
+        /// `protection`. Every combination of values is a variant, which runs on an empty server. Variants with the same load
         /// receive the same requests.
         compare: Compare = {};
         /// The number of repetitions of each variant. Repetitions of different variants alternate.
@@ -168,24 +168,26 @@ settings! {
         servers: Count = 3, in 1..=limits::APPLICATION_SERVERS;
         /// How requests are distributed over the application servers: `round_robin`, `random` or `by_key`.
         balance: Balance = "round_robin";
-        /// The time to live of a page in the shared cache, such as `30s`.
-        ttl: PositiveDuration = "30s";
+        /// The time to live of a page in the shared cache, such as `30s` or `30s ± 20%`. The jitter applies to local caches too.
+        ttl: Ttl = "30s";
         /// How long an application server waits for the shared cache, before it asks the database instead.
         cache_timeout: PositiveDuration = "250ms";
         /// The cache in each application server, as in `{ pages: 1000, ttl: 10s }`.
         local: LocalCache = {};
-        /// What happens to a cached page when its row changes: `invalidate` deletes the page, and `write_through` stores
-        /// the new one.
+        /// What happens to a cached page when its row changes: `invalidate` deletes the page, `write_through` stores the new one, and
+        /// `nothing` leaves the old one until it expires.
         on_write: OnWrite = "invalidate";
-        /// Whether requests that miss the same page at the same time share one query to the database. Without this, an
-        /// expired popular page causes many equal queries (a cache stampede).
+        /// What the application does when many requests miss the same page (a cache stampede): `none`, `single_flight`, `lock`,
+        /// `stale_while_revalidate` or `early_refresh`.
+        protection: Protection = "none";
+        /// `true` is short for `protection: single_flight`.
         single_flight: bool = false;
         /// The response time that 95% of the requests should not exceed, such as `200ms`. Reports compare the results
         /// with it.
         objective: PositiveDuration = "200ms";
     }
 
-    /// The cache in the memory of an application server. It evicts pages when it is full.
+    /// The cache in the memory of an application server. When it is full, it evicts the least recently used page.
     LocalCache "local_cache", "a map with `pages` or `bytes`, and optionally `ttl`, as in { pages: 1000, ttl: 10s }" {
         /// The capacity of the cache in pages. The default is 1000.
         pages: Count, in 1..=limits::KEYS;
@@ -211,6 +213,18 @@ settings! {
         /// How long the query for a page takes if the database has nothing else to do, such as `4ms`. cachebench sizes the tables so that
         /// the query takes this long on your machine.
         page_time: PositiveDuration = "4ms";
+        /// The number of database connections of each application server.
+        connections: Count = 2, in 1..=limits::DATABASE_CONNECTIONS;
+    }
+
+    /// A database that waits instead of computing, so that many slow queries need no CPU time.
+    FixedOrigin "fixed_origin", "a map with `page_time` or `connections`, as in { page_time: 80ms }" {
+        /// How long the query for a page takes, such as `80ms`.
+        page_time: PositiveDuration = "4ms";
+        /// How long the update of a row takes.
+        update_time: PositiveDuration = "1ms";
+        /// The size of each page, such as `20kb`.
+        page_size: Size = "2kb", in 1..=limits::PAGE_BYTES;
         /// The number of database connections of each application server.
         connections: Count = 2, in 1..=limits::DATABASE_CONNECTIONS;
     }
@@ -965,7 +979,7 @@ text_or_map! {
         Name(plan::Client) | Settings(Box<ClientSettings>);
 
     /// The database behind an application.
-    Origin "origin", "a database: embedded, spawn:postgres, or one of embedded, spawn, postgres with settings":
+    Origin "origin", "a database: embedded, spawn:postgres, or one of embedded, spawn, fixed, postgres with settings":
         Name(OriginName) | Map(OriginMap);
 
     /// The server that receives the load.
@@ -1012,6 +1026,8 @@ choice! {
         "embedded" => Embedded(EmbeddedOrigin),
         /// A PostgreSQL server that cachebench starts in a temporary folder, with the tables of a small shop.
         "spawn" => Spawn(SpawnedOrigin),
+        /// A database whose queries take a fixed time.
+        "fixed" => Fixed(FixedOrigin),
         /// A PostgreSQL server that is already running, with a query of your own.
         "postgres" => Postgres(Box<PostgresOrigin>),
     }
@@ -1098,6 +1114,7 @@ plain_words! {
     CachePlace: "cache_place", "value of `cache`";
     Balance: "balance", "value of `balance`";
     OnWrite: "on_write", "value of `on_write`";
+    Protection: "protection", "protection";
     OriginPermission: "origin_permission", "permission";
     CleanUp: "clean_up", "value of `clean_up`";
     ClockKind: "clock", "clock";

@@ -705,11 +705,11 @@ fn hit_ratios_after_events() {
     );
     let of = |space| percent(hits_of(restart.only(), "after", space));
     restart.has([
+        "Master 1 restarted empty",
         "prices",
         &of("prices"),
         "products",
         &of("products"),
-        "Master 1 restarted empty",
     ]);
 }
 
@@ -723,7 +723,12 @@ fn applications_are_judged_by_their_objective() {
         &[QUICK, "phases.morning.for=100ms", "phases.sale.for=300ms"],
     )
     .judges("sale");
-    run("stampede", 1, &[QUICK, "phases.sale.for=500ms"]).judges("sale");
+    run(
+        "stampede",
+        1,
+        &[QUICK, "phases.morning.for=100ms", "phases.sale.for=300ms"],
+    )
+    .judges("sale");
 }
 
 #[test]

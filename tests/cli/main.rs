@@ -71,6 +71,7 @@ mod simulation;
 mod smallest_size;
 mod spawning;
 mod stalls;
+mod stampedes;
 mod steady_state;
 mod studies;
 mod suspension;

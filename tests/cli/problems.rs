@@ -147,3 +147,52 @@ fn an_ab_test_lets_collections_grow_no_further_than_the_workload_does() {
     crate::tool::Ending::of(gate.arg("spawn:redis-server --hash-max-listpack-entries 32"))
         .must_be(0, &[]);
 }
+
+const CACHE: &str = "keys: 3k\nvalues: 1kb\ncapacity: { keys: 500 }\nphases: [ read: { keys: zipfian, on_miss: set, count: 5k, pipeline: 16 } ]";
+
+#[test]
+fn a_gate_asks_whether_a_name_means_the_workload_or_its_results() {
+    let place = Place::with(CACHE);
+    place.must_end(0, "simulate workload.yaml --out workload");
+    place
+        .must_end(2, "gate workload --baseline workload/")
+        .must_be(2, &["names both"]);
+}
+
+#[test]
+fn the_memory_per_key_follows_from_a_smaller_cache_and_is_missed_if_values_change() {
+    let place = Place::with(CACHE);
+    for line in [
+        "--steady --out steady",
+        "--steady --capacity 485 --out smaller",
+        "--out small",
+        "--values 2kb --out large",
+    ] {
+        place.must_end(0, &format!("simulate workload.yaml {line}"));
+    }
+    place.must_end(
+        0,
+        "gate smaller --baseline steady --tolerance hit_ratio=1% --strict",
+    );
+    place.must_end(4, "gate large --baseline small --strict");
+}
+
+#[test]
+fn the_arguments_of_a_spawned_server_are_its_directives() {
+    let place = Place::with(
+        "keys: 9\nphases: [save]\ntarget: 'spawn:redis-server --maxmemory 2mb --hz 20 --maxmemory-policy allkeys-lfu'",
+    );
+    let checked: Value = serde_json::from_str(
+        &place
+            .must_end(0, "check workload.yaml --output-format json")
+            .stdout,
+    )
+    .unwrap();
+    let plan = &checked["files"][0]["plan"];
+    assert_eq!(
+        plan["spawn_command"]["args"],
+        serde_json::json!(["--hz", "20"])
+    );
+    assert_eq!(plan["directives"][1]["value"], "allkeys-lfu");
+    place.must_end(2, "check workload.yaml --capacity 30mb");
+}

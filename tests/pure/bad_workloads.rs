@@ -2248,7 +2248,7 @@ w.yaml:5:26: unknown value of `cache`: `locl`; known: none, local, global, distr
   |
 5 | compare: { cache: [none, locl], servers: [0] }
   |                          ^^^^
-w.yaml:5:43: `servers` is 0; it must be from 1 to 64
+w.yaml:5:43: `servers` is 0; it must be from 1 to 1000
   |
 5 | compare: { cache: [none, locl], servers: [0] }
   |                                           ^

@@ -52,7 +52,10 @@ SPEED model/limits.rs phase | `speed` of a replay, faster or slower
 COUNTED_MAX loadgen/key_statistics.rs phase | requests for which the popularity of keys is counted
 APPLICATION_SERVERS model/limits.rs application | application servers
 DATABASE_CONNECTIONS model/limits.rs application | database connections of each server
-PAGE_BYTES_MAX application/origin/page.rs application | size of a page
+CONNECTIONS_IN_RUN model/limits.rs application | database connections of all servers in a run
+USERS model/limits.rs application | requests at the same time
+SIMULATED_PAGES model/limits.rs application | pages in a simulation
+PAGE_BYTES model/limits.rs application | size of a page
 WAITING_MAX application/origin/pool.rs application | requests that wait for the database
 LONGEST_LINE traces/trace/decompress.rs trace | length of a line
 XZ_DICTIONARY_MAX traces/trace/decompress.rs trace | dictionary of an xz file

@@ -1,10 +1,11 @@
-//! The database behind the cache: SQLite in this process, a PostgreSQL server that cachebench starts, or one that is
-//! already running.
+//! The database behind the cache: SQLite in this process, a PostgreSQL server that cachebench starts, one that is
+//! already running, or one whose queries take a fixed time.
 //!
 //! The first two get the tables of a small [`shop`], whose product pages take a few milliseconds to query. An
 //! application server reaches the database through a [`Pool`] of connections.
 
 mod error;
+mod fixed;
 mod page;
 mod pool;
 mod postgres;
@@ -16,7 +17,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use error::OriginError;
+use fixed::Fixed;
 pub use page::Page;
+pub(crate) use pool::WAITING_MAX;
 pub use pool::{Answer, Pool};
 pub use postgres::use_environment;
 
@@ -43,6 +46,7 @@ pub struct Origin {
 enum Source {
     Sqlite(Arc<Sqlite>),
     Postgres(Arc<Postgres>),
+    Fixed(Fixed),
 }
 
 /// One connection to a database. It is used by a single thread.
@@ -59,6 +63,7 @@ impl Source {
         match self {
             Self::Sqlite(database) => Ok(Box::new(database.open()?)),
             Self::Postgres(database) => Ok(Box::new(database.open()?)),
+            Self::Fixed(database) => Ok(Box::new(database.clone())),
         }
     }
 }
@@ -93,6 +98,20 @@ impl Origin {
                 let calibration = shop::build(&mut session, &rows, *page_time, stop)?;
                 let source = Source::Postgres(database);
                 (source, session.name()?, calibration, Some(server))
+            }
+            &Database::Fixed {
+                page_time,
+                update_time,
+                page_bytes,
+            } => {
+                let (database, calibration) =
+                    Fixed::new(page_time, update_time, page_bytes as usize);
+                (
+                    Source::Fixed(database),
+                    fixed::NAME.to_owned(),
+                    calibration,
+                    None,
+                )
             }
             Database::Postgres {
                 url,

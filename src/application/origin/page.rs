@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 /// The maximum size of a page in bytes. A query with a larger result fails.
-pub(super) const PAGE_BYTES_MAX: usize = 16 << 20;
+pub(super) const PAGE_BYTES_MAX: usize = cachebench_model::limits::PAGE_BYTES as usize;
 
 /// The page of a key, as an application server sends it to a user.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,7 +13,7 @@ use super::{OriginError, Page, Session, Source};
 
 /// The maximum number of requests that wait for a connection of one pool. Further requests fail at once, so that an
 /// overloaded database does not fill the memory.
-const WAITING_MAX: usize = 100_000;
+pub(crate) const WAITING_MAX: usize = 100_000;
 
 /// Stack size of a connection's thread in bytes.
 const STACK_BYTES: usize = 512 << 10;
@@ -32,6 +32,17 @@ pub struct Answer<T> {
     pub waited: Duration,
     /// How long the database took to answer. If a lost connection had to be opened again, that time is included.
     pub took: Duration,
+}
+
+impl Answer<Page> {
+    /// The same answer with only the version of the page.
+    pub(crate) fn version(&self) -> Answer<Option<u64>> {
+        Answer {
+            result: self.result.clone().map(|page| page.version),
+            waited: self.waited,
+            took: self.took,
+        }
+    }
 }
 
 #[derive(Debug)]

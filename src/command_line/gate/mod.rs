@@ -353,7 +353,10 @@ fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowanc
 
 fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     let file = &arguments.subject;
-    if arguments.changes.input(file) == Input::Results {
+    let input = arguments.changes.input(file);
+    if input != Input::Results && file.join(RECORDING_FILE).is_file() {
+        return Err(BadInput(format!("{0} names both a workload and a folder of results; write {0}.yaml to run the workload, or {0}/ for the results", file.display())).into());
+    } else if input == Input::Results {
         if arguments.candidate.is_some() || arguments.changes.is_any() {
             let message = format!(
                 "--target, --candidate, --password-env, --clients, --seed, --set and --allow need a workload to run, but {} contains \

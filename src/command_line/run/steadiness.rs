@@ -99,7 +99,7 @@ fn measured_cache<'a>(
         setting.policy = Policy::named(policy).ok()?;
     }
     let bytes = record.repetitions.first()?.maxmemory_bytes;
-    if plan.capacity == Capacity::AsConfigured && bytes > 0 && plan.target.is_external() {
+    if plan.capacity == Capacity::AsConfigured && bytes > 0 && !plan.target.is_embedded() {
         setting.size = variants::size(Capacity::Bytes(bytes), server);
     }
     Some(Cache {

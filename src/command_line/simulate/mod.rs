@@ -1,5 +1,6 @@
 //! `cachebench simulate`: runs a trace or a workload in simulated caches of different sizes and policies, without a server.
 
+mod application;
 pub(super) mod capture;
 mod goal;
 pub(super) mod study;
@@ -118,6 +119,9 @@ fn of_file(arguments: &Arguments, file: &Path) -> anyhow::Result<Exit> {
     sources::refuse_server(file)?;
     arguments.refuse_hit_ratio()?;
     let resolved = arguments.resolve(file, None)?;
+    if resolved.experiment.first().application.is_some() {
+        return application::simulate(arguments, file);
+    }
     if *arguments.print_workload {
         return arguments.print(
             &resolved,

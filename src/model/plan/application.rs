@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::target::{ClockKind, Target};
 
 /// The application servers that answer the requests of all phases.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Application {
     /// Where pages are cached.
     pub cache: CachePlace,
@@ -22,20 +22,75 @@ pub struct Application {
     pub balance: Balance,
     /// The time to live of a page in the cache server.
     pub ttl: Duration,
+    /// The share by which the time to live of a page may be shorter or longer, in each cache.
+    #[serde(default)]
+    pub ttl_jitter: f64,
     /// How long an application server waits for the cache server, before it continues without the cache.
     pub cache_timeout: Duration,
     /// The cache in the memory of each application server.
     pub local: LocalCache,
     /// What happens to the cached page when its row changes.
     pub on_write: OnWrite,
-    /// Whether an application server sends only one query to the database when several requests miss the same page.
-    pub single_flight: bool,
+    /// What keeps requests that miss the same page from each sending a query.
+    #[serde(alias = "single_flight", deserialize_with = "protection_or_flag")]
+    pub protection: Protection,
     /// The response time that 95% of the requests should not exceed. Reports compare the results with it.
     pub objective: Duration,
     /// The database.
     pub origin: Origin,
     /// What happens to the servers during the run, in order of phase and time.
     pub events: Vec<ApplicationEvent>,
+}
+
+/// What an application does about a stampede, in which many requests miss the same page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "protection", rename_all = "snake_case")]
+pub enum Protection {
+    /// Each request sends its own query.
+    None,
+    /// The requests of one application server share a query.
+    SingleFlight,
+    /// The requests of all servers share a query, for which one of them takes a lock in the shared cache.
+    Lock,
+    /// As with `lock`, but for one more TTL the requests get the old page, and do not wait.
+    StaleWhileRevalidate,
+    /// A hit starts a query in the background, with a probability that rises shortly before the page expires.
+    EarlyRefresh,
+}
+
+impl Protection {
+    pub fn of_flag(has_single_flight: bool) -> Self {
+        if has_single_flight {
+            Self::SingleFlight
+        } else {
+            Self::None
+        }
+    }
+
+    /// Whether the requests of one application server share a query.
+    pub fn shares_queries(self) -> bool {
+        self == Self::SingleFlight || self.takes_lock()
+    }
+
+    pub fn takes_lock(self) -> bool {
+        matches!(self, Self::Lock | Self::StaleWhileRevalidate)
+    }
+}
+
+/// Stored results can have the flag `single_flight` instead.
+fn protection_or_flag<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Protection, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Stored {
+        Flag(bool),
+        Named(Protection),
+    }
+    Ok(match Stored::deserialize(deserializer)? {
+        Stored::Flag(flag) => Protection::of_flag(flag),
+        Stored::Named(protection) => protection,
+    })
 }
 
 /// An event at a given time in a phase.
@@ -88,6 +143,11 @@ impl Application {
             },
             _ => target,
         }
+    }
+
+    /// Within this time, a second query for an unchanged row is a duplicate.
+    pub fn shortest_ttl(&self) -> Duration {
+        self.ttl.mul_f64(1.0 - self.ttl_jitter)
     }
 
     /// Whether an event deletes all pages from the shared cache.
@@ -194,6 +254,8 @@ pub enum OnWrite {
     Invalidate,
     /// The application stores the new page in the cache after the update.
     WriteThrough,
+    /// The application leaves the old page in the cache until it expires.
+    Nothing,
 }
 
 /// The database that answers what the cache does not.
@@ -221,6 +283,15 @@ pub enum Database {
         program: PathBuf,
         /// How long the query for a page takes if the database has nothing else to do.
         page_time: Duration,
+    },
+    /// A database that waits instead of computing.
+    Fixed {
+        /// How long the query for a page takes.
+        page_time: Duration,
+        /// How long an update takes.
+        update_time: Duration,
+        /// The size of each page in bytes.
+        page_bytes: u64,
     },
     /// A PostgreSQL server that is already running.
     Postgres {

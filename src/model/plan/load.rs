@@ -269,6 +269,14 @@ impl Load {
             && self.until.count().is_some_and(|count| count >= keys)
     }
 
+    pub fn reads_each_key(&self) -> bool {
+        self.takes_each_key()
+            && self
+                .operations
+                .iter()
+                .all(|operation| operation.share == 0.0 || !operation.is_write())
+    }
+
     /// Whether a replay may write a key after its miss although the trace shows no such write.
     pub fn fills(&self) -> bool {
         self.operations

@@ -185,8 +185,12 @@ catalogue! {
         "duplicates" => Duplicates, Count, Lower, Mean, Errors, Duplicates;
         /// The number of page queries that the database answered.
         "queries" => Queries, Count, Lower, Mean, Keys, Application;
+        /// The number of page queries that the application asked for, including those that never got a connection to the database.
+        "asked_queries" => AskedQueries, Count, Lower, Mean, Keys, Application;
         /// The number of redundant page queries, as in a stampede: another request had already asked the same.
         "duplicate_queries" => DuplicateQueries, Count, Lower, Mean, Keys, Application;
+        /// The share of the requests that failed, or took longer than the `objective` of the application.
+        "slow_share" as "share of slow requests" => SlowShare, Share, Lower, Mean, Speed, Application;
         /// The number of page views that returned an old page.
         "stale_reads" => StaleReads, Count, Lower, Mean, Keys, Application;
         /// The longest time for which an old page was returned after its row had changed.

@@ -52,7 +52,7 @@ use serde::{Deserialize, Serialize};
 
 pub use application::{
     Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
-    LocalCapacity, OnWrite, Origin,
+    LocalCapacity, OnWrite, Origin, Protection,
 };
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
 pub use cluster_event::{ClusterAction, Event, Resize, SLOTS};

@@ -13,9 +13,15 @@ pub struct ApplicationRecord {
     pub servers: Vec<ApplicationServer>,
     /// Number of page queries that the database answered, also for requests that failed meanwhile.
     pub queries: u64,
+    /// Number of page queries that the application asked for, including those that never got a connection; absent if they were not counted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub asked_queries: Option<u64>,
     /// Number of page queries whose answer was already known: the database had answered the same query within the TTL,
     /// and the row had not changed since.
     pub duplicate_queries: u64,
+    /// Number of requests that failed or took longer than the objective; absent if they were not counted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_requests: Option<u64>,
     /// Number of rows that were changed.
     pub updates: u64,
     /// Number of failed or timed out commands to the cache server. The application continues without the cache, so they
@@ -77,7 +83,10 @@ pub struct OriginInterval {
     pub length_s: f64,
     /// Number of page queries that the database answered.
     pub queries: u64,
-    /// Number of these queries whose answer was already known.
+    /// Number of page queries that the application asked for.
+    #[serde(default)]
+    pub asked_queries: u64,
+    /// Number of answered queries whose answer was already known.
     pub duplicate_queries: u64,
     /// Number of stale page views.
     pub stale_reads: u64,

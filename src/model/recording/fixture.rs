@@ -144,7 +144,8 @@ pub fn shop() -> Recording {
             ttl,
         },
         on_write: OnWrite::Invalidate,
-        single_flight: false,
+        protection: crate::plan::Protection::None,
+        ttl_jitter: 0.0,
         objective: Duration::from_micros(10),
         origin: Origin {
             database: Database::Embedded { page_time: ttl },
@@ -202,6 +203,7 @@ fn application_record(phase: &PhaseRecord) -> ApplicationRecord {
         ..ApplicationServer::default()
     };
     let interval = |second: u32| OriginInterval {
+        asked_queries: 0,
         at_s: phase.started_s + f64::from(second),
         length_s: 1.0,
         queries: phase.misses / 30,
@@ -210,6 +212,8 @@ fn application_record(phase: &PhaseRecord) -> ApplicationRecord {
         connection_wait_max_s: 0.01,
     };
     ApplicationRecord {
+        asked_queries: None,
+        slow_requests: None,
         servers: vec![server; 3],
         queries: phase.misses,
         duplicate_queries: phase.misses / 2,

@@ -394,12 +394,9 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         | PhaseMeasure::ReplicaLagMax => of_nodes(measure, single()?),
         PhaseMeasure::Recovery => Some(recovery()?.first_success_s.unwrap_or(f64::INFINITY)),
         PhaseMeasure::RecoveryOldRate => Some(recovery()?.old_rate_s.unwrap_or(f64::INFINITY)),
-        PhaseMeasure::CacheErrors
-        | PhaseMeasure::Queries
-        | PhaseMeasure::DuplicateQueries
-        | PhaseMeasure::StaleReads
-        | PhaseMeasure::StaleAgeMax
-        | PhaseMeasure::CacheMemory => of_application(measure, single()?),
+        _ if measure.topic() == Topic::Application && measure != PhaseMeasure::PeakQueries => {
+            of_application(measure, single()?)
+        }
         PhaseMeasure::Delivered => sum(&|phase| Some(phase.fan_out.as_ref()?.delivered)),
         PhaseMeasure::Lost => sum(&|phase| Some(all_deliveries(phase)?.lost)),
         PhaseMeasure::Undetermined => sum(&|phase| Some(all_deliveries(phase)?.undetermined)),
@@ -448,6 +445,10 @@ fn of_application(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
     Some(match measure {
         PhaseMeasure::CacheErrors => application.cache_errors as f64,
         PhaseMeasure::Queries => application.queries as f64,
+        PhaseMeasure::AskedQueries => application.asked_queries? as f64,
+        PhaseMeasure::SlowShare => {
+            application.slow_requests.filter(|_| phase.due > 0)? as f64 / phase.due as f64
+        }
         PhaseMeasure::DuplicateQueries => application.duplicate_queries as f64,
         PhaseMeasure::StaleReads => application.stale_reads? as f64,
         PhaseMeasure::StaleAgeMax => application.stale_age.max_s,

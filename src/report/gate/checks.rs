@@ -20,7 +20,9 @@ pub(super) fn worded(all: &[checks::Check<'_>], results: &Results<'_>) -> Vec<Ch
         .is_some_and(|run| run.variants.len() > 1);
     let word = |checks::Check { subject, passage }: &checks::Check<'_>| {
         let kind = match subject {
-            Subject::Figure(_) | Subject::NoFigure | Subject::WholeRuns => Kind::Exact,
+            Subject::Figure(_) | Subject::NoFigure | Subject::NoMemory | Subject::WholeRuns => {
+                Kind::Exact
+            }
             _ if subject.is_of_ab_test() => Kind::Comparison,
             _ => Kind::Objective,
         };
@@ -30,6 +32,7 @@ pub(super) fn worded(all: &[checks::Check<'_>], results: &Results<'_>) -> Vec<Ch
         Some(match subject {
             Subject::Figure(gate) => baseline::check(gate, many),
             Subject::NoFigure => check("baseline", NO_FIGURE).advising("to compare speed, use --baseline TARGET --candidate TARGET; to check only objectives, leave out --baseline"),
+            Subject::NoMemory => check("memory", "the values have changed, but the memory was not compared").advising("a simulation counts it only if its `capacity` is in bytes, or with --steady"),
             Subject::UnusedTolerance(tolerance, why) => {
                 let why = why.map_or("the baseline has no such value, or `never`", omission);
                 check(&format!("--tolerance {}", tolerance.name), &format!("nothing was compared, because {why}")).advising("remove the option, or measure the metric")

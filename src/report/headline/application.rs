@@ -9,7 +9,9 @@ use super::words::{list, quoted};
 use crate::application::ApplicationFigures;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{Plan, Unit};
+use cachebench_model::recording::metric::Scope;
 use cachebench_model::stats::format;
+use cachebench_verdicts::findings::application::never_recovers;
 use cachebench_verdicts::findings::topic::{P99, Topic};
 use cachebench_verdicts::findings::{Conclusion, Finding};
 
@@ -20,6 +22,60 @@ fn figures(run: &Run<'_>, variant: Variant<'_>) -> Option<ApplicationFigures> {
         &run.asked_phases().first()?.name,
         variant.record,
     )
+}
+
+fn compares_protections(run: &Run<'_>) -> bool {
+    let protection = |plan: &Plan| Some(plan.application.as_ref()?.protection);
+    run.experiment
+        .plans()
+        .any(|plan| protection(plan) != protection(run.plan))
+}
+
+/// Whether the database of the variant with this index stayed overloaded in each repetition.
+fn is_overloaded(run: &Run<'_>, phase: &str, variant: usize, objective_s: f64) -> bool {
+    let mut records = Scope::phase(phase).phases(&run.recording.variants[variant].repetitions);
+    records.all(|record| never_recovers(record, objective_s))
+}
+
+fn tell_single(
+    run: &Run<'_>,
+    p95: &Subject<'_>,
+    figures: &ApplicationFigures,
+    (is_met, is_overloaded): (bool, bool),
+) -> Option<String> {
+    let (place, objective, response) = (&p95.place, figures.objective_text(), figures.response());
+    let never = if is_overloaded {
+        ", and the database never recovered"
+    } else {
+        ""
+    };
+    if figures.has_failed() {
+        return Some(format!(
+            "Of the requests{place}, {response}, so p95 is not within the {objective}{never}."
+        ));
+    }
+    let side = if is_met { "within" } else { "above" };
+    let p99 = run.variants[0].value(Subject::of_phase(run.plan, p95.phase?, P99).selector);
+    let tail = p99.map_or(String::new(), |p99| {
+        format!("; p99 was {}", format::seconds(p99))
+    });
+    Some(format!(
+        "p95{place} was {response}, {side} the {objective}{never}{tail}."
+    ))
+}
+
+fn tell_overload(run: &Run<'_>, variants: &[usize]) -> Option<String> {
+    let labels = Vec::from_iter(
+        variants
+            .iter()
+            .filter_map(|index| Some(run.variant(*index)?.label)),
+    );
+    (!labels.is_empty()).then(|| {
+        format!(
+            "with {}, the database never recovered from its overload",
+            list(&labels)
+        )
+    })
 }
 
 /// The `groups` are the variants that have met the objective, have missed it, and have missed it on a busy machine.
@@ -35,21 +91,12 @@ pub(super) fn tell_objective(
         .find_map(|variant| figures(run, *variant))?;
     let objective = first.objective_text();
     let place = &p95.place;
-    if first.has_failed() && !run.is_compared {
-        return Some(format!(
-            "Of the requests{place}, {}, so p95 is not within the {objective}.",
-            first.response()
-        ));
-    } else if !run.is_compared {
-        let side = if met.is_empty() { "above" } else { "within" };
-        let p99 = run.variants[0].value(Subject::of_phase(run.plan, p95.phase?, P99).selector);
-        let tail = p99.map_or(String::new(), |p99| {
-            format!("; p99 was {}", format::seconds(p99))
-        });
-        return Some(format!(
-            "p95{place} was {}, {side} the {objective}{tail}.",
-            first.response()
-        ));
+    let phase = p95.phase?;
+    let (overloaded, missed): (Vec<usize>, Vec<usize>) = missed
+        .iter()
+        .partition(|variant| is_overloaded(run, phase, **variant, first.objective_s));
+    if !run.is_compared {
+        return tell_single(run, p95, &first, (!met.is_empty(), !overloaded.is_empty()));
     }
     // The table has the times, and only those that miss the objective need to stand out.
     let name = |index: &usize| match run.variant(*index)? {
@@ -62,7 +109,7 @@ pub(super) fn tell_objective(
     };
     let mut verdicts = Vec::new();
     for (group, verdict) in [
-        (missed, "missed"),
+        (&missed[..], "missed"),
         (met, "met"),
         (inconclusive, "inconclusive"),
     ] {
@@ -78,10 +125,23 @@ pub(super) fn tell_objective(
         .findings
         .iter()
         .any(|finding| finding.conclusion == Conclusion::Slowdown);
-    let verdict = (!has_slowdown)
-        .then(|| format!("The {objective} for p95{place} {}.", verdicts.join("; it ")));
-    best.into_iter()
-        .chain(verdict)
+    let verdict = match verdicts.is_empty() {
+        true => format!("No variant met the {objective} for p95{place}"),
+        false => format!("The {objective} for p95{place} {}", verdicts.join("; it ")),
+    };
+    let verdict = match tell_overload(run, &overloaded) {
+        Some(overload) => Some(format!("{verdict}; {overload}.")),
+        None => (!has_slowdown).then(|| verdict + "."),
+    };
+    // Of designs, the reader wants the cheapest. Of protections, the first question is which of them work.
+    let sentences = if compares_protections(run) {
+        [verdict, best]
+    } else {
+        [best, verdict]
+    };
+    sentences
+        .into_iter()
+        .flatten()
         .reduce(|first, next| first + " " + &next)
 }
 
@@ -93,12 +153,16 @@ pub(super) fn series(run: &Run<'_>, p95: &Subject<'_>) -> Vec<Series> {
         .iter()
         .filter_map(|variant| Some((variant.index, figures(run, *variant)?.response())));
     let queries = run.each_variant(|variant| Some(figures(run, variant)?.queries_per_s?.mean));
-    let single_flight = |plan: &Plan| Some(plan.application.as_ref()?.single_flight);
-    let varies_single_flight = run
-        .experiment
-        .plans()
-        .any(|plan| single_flight(plan) != single_flight(run.plan));
-    let cost = if varies_single_flight {
+    let mut asked = run.each_variant(|variant| Some(figures(run, variant)?.asked_per_s?.mean));
+    // The column says something only if the database has left many queries unanswered.
+    if asked
+        .iter()
+        .zip(&queries)
+        .all(|(asked, answered)| asked.value < 1.1 * answered.value)
+    {
+        asked.clear();
+    }
+    let cost = if compares_protections(run) {
         PhaseMeasure::DuplicateQueries
     } else {
         PhaseMeasure::CacheMemory
@@ -112,6 +176,7 @@ pub(super) fn series(run: &Run<'_>, p95: &Subject<'_>) -> Vec<Series> {
             is_extra: run.is_compared,
             ..run.series(&Subject::of_phase(run.plan, phase, P99))
         },
+        Series::of_phase(run, "queries asked", phase).with(&asked, |rate| Unit::Rate.format(rate)),
         Series::of_phase(run, "database queries", phase)
             .with(&queries, |rate| Unit::Rate.format(rate)),
         run.series(&Subject::of_phase(run.plan, phase, cost)),

@@ -23,6 +23,7 @@ pub(super) fn all(run: &Run<'_>, findings: &[Finding]) -> Vec<String> {
         ended_early(run),
         outage::tell_unexplained(run),
         dropped_replies(run),
+        risk::tell_provoked_duplicates(run),
     ]
     .into_iter()
     .flatten()

@@ -68,6 +68,10 @@ pub fn of(recording: &Recording) -> Headline {
         .iter()
         .flat_map(|finding| tell(&run, finding))
         .collect();
+    sentences.splice(
+        ..0,
+        outage::cause(&run).or_else(|| speed::tell_whole_request(&run)),
+    );
     if sentences.is_empty() {
         sentences.extend(risk.take());
     }

@@ -81,7 +81,12 @@ pub(super) fn tell_beside(run: &Run<'_>) -> Option<String> {
     if run.plan.answer.is_empty() || run.topic == Topic::Outage {
         return None;
     }
-    empty_master(run).or_else(|| interruption(run, &outage::finding(run.recording).values))
+    interruption(run, &outage::finding(run.recording).values).filter(|_| cause(run).is_none())
+}
+
+/// What has caused the figures of an answer that is about something else than the outage.
+pub(super) fn cause(run: &Run<'_>) -> Option<String> {
+    empty_master(run).filter(|_| !run.plan.answer.is_empty() && run.topic != Topic::Outage)
 }
 
 /// Whether the sentence about the requests that were due during the outages has all failed requests of the run.

@@ -45,8 +45,10 @@ fn affected<'a>(run: &Run<'a>) -> Vec<Affected<'a>> {
             let entries = run.affected(total);
             let worst = Failures {
                 count: entries.first()?.value as u64,
+                // Each client library has its own errors during an outage, which the report lists.
                 kinds: alike
                     .iter()
+                    .filter(|_| !(run.is_compared && run.topic == Topic::Outage))
                     .flat_map(|failures| failures.kinds.clone())
                     .collect(),
                 ..alike[0].clone()
@@ -164,9 +166,7 @@ fn tell_failures(run: &Run<'_>, Affected { worst, entries }: &Affected<'_>) -> O
         {
             return None;
         }
-        Failure::Duplicates if is_provoked(run) => {
-            format!("after replies that were dropped on purpose, {told}")
-        }
+        Failure::Duplicates if is_provoked(run) => return None,
         Failure::Requests if least > MOSTLY_FAILED => {
             format!("{told}, which is over half of all requests")
         }
@@ -179,6 +179,17 @@ fn tell_failures(run: &Run<'_>, Affected { worst, entries }: &Affected<'_>) -> O
         ),
         _ => told,
     })
+}
+
+/// Duplicates that the workload has provoked are a result, and no risk of the run.
+pub(super) fn tell_provoked_duplicates(run: &Run<'_>) -> Option<String> {
+    let Affected { worst, entries } = affected(run)
+        .into_iter()
+        .find(|affected| affected.worst.failure == Failure::Duplicates && is_provoked(run))?;
+    Some(format!(
+        "In a separate test with replies that were dropped on purpose, {worst}{}.",
+        run.with_worst(&entries)
+    ))
 }
 
 /// Says that the variants with these `labels` have refused writes, which makes their other figures look good.

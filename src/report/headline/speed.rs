@@ -1,10 +1,12 @@
 //! Throughput, latency, and the lag of replicas.
 
+use super::model::Series;
 use super::ranking;
 use super::run::{Run, Variant, labels};
 use super::subject::Subject;
 use super::words::list;
 use cachebench_model::plan::Dimension;
+use cachebench_model::plan::Operation;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{FollowUpCondition, Phase, ReadFrom, chain};
 use cachebench_model::recording::bottleneck::KEEPS_UP;
@@ -65,7 +67,13 @@ pub(super) fn explain(run: &Run<'_>) -> Option<String> {
         .first()
         .filter(|_| run.is_about(Topic::Speed) && searches(run.recording).is_empty())?;
     if !run.is_compared {
-        return tell_sequences(run, phase);
+        let sequence = sequences(run, phase).find(|sequence| sequence.slow.is_some())?;
+        return Some(format!(
+            "That is for single commands; a whole `{}` request usually took {}, and mostly waited for `{}`.",
+            sequence.first.name,
+            format::seconds(sequence.whole_s),
+            sequence.slow?.name
+        ));
     }
     let behind = run.variants.iter().filter_map(|variant| {
         Some(format!(
@@ -112,9 +120,38 @@ fn shortfall(variant: Variant<'_>, phase: &Phase) -> Option<String> {
 /// The time of a whole sequence of commands is told if this share of the requests has it.
 const COMMON: f64 = 0.25;
 
-/// The figures of a phase pool its commands. They hide one that is far slower than the rest of its request, as WAIT is after SET.
-fn tell_sequences(run: &Run<'_>, phase: &Phase) -> Option<String> {
-    let operations = &phase.load()?.operations;
+/// A request that consists of several commands. The figures of a phase pool those.
+struct Sequence<'a> {
+    first: &'a Operation,
+    whole_s: f64,
+    /// A command that is far slower than the first, as WAIT is after SET.
+    slow: Option<&'a Operation>,
+}
+
+fn common_sequence<'a>(run: &Run<'a>) -> Option<Sequence<'a>> {
+    let phase = *run.asked_phases().first().filter(|_| {
+        run.is_about(Topic::Speed) && !run.is_compared && searches(run.recording).is_empty()
+    })?;
+    sequences(run, phase).find(|sequence| sequence.first.share >= COMMON && sequence.slow.is_none())
+}
+
+pub(super) fn tell_whole_request(run: &Run<'_>) -> Option<String> {
+    common_sequence(run).map(|sequence| {
+        format!(
+            "A whole `{}` request usually took {}.",
+            sequence.first.name,
+            format::seconds(sequence.whole_s)
+        )
+    })
+}
+
+pub(super) fn series_of_whole_request(run: &Run<'_>) -> Option<Series> {
+    let whole_s = common_sequence(run)?.whole_s;
+    Some(Series::named("whole request").with(&run.each_variant(|_| Some(whole_s)), format::seconds))
+}
+
+fn sequences<'a>(run: &Run<'a>, phase: &'a Phase) -> impl Iterator<Item = Sequence<'a>> {
+    let operations = phase.load().map_or(&[][..], |load| &load.operations);
     let median_s = |index: usize| {
         run.variants[0].value(
             Scope::phase(&phase.name)
@@ -127,9 +164,9 @@ fn tell_sequences(run: &Run<'_>, phase: &Phase) -> Option<String> {
             .follow
             .is_some_and(|next| next.when == FollowUpCondition::Always)
     };
-    let mut firsts =
+    let firsts =
         (0..operations.len()).filter(|first| operations[*first].share > 0.0 && is_sure(*first));
-    firsts.find_map(|first| {
+    let all = firsts.filter_map(|first| {
         let steps: Vec<usize> = chain(operations, first, is_sure).collect();
         let whole_s: f64 = steps
             .iter()
@@ -138,17 +175,13 @@ fn tell_sequences(run: &Run<'_>, phase: &Phase) -> Option<String> {
         let slow = steps
             .iter()
             .find(|step| median_s(**step) > median_s(first).map(|first_s| SLOW_FACTOR * first_s));
-        let mostly = slow.map_or(String::new(), |step| {
-            format!(", and mostly waited for `{}`", operations[*step].name)
-        });
-        (slow.is_some() || operations[first].share >= COMMON).then(|| {
-            format!(
-                "That is for single commands; a whole `{}` request usually took {}{mostly}.",
-                operations[first].name,
-                format::seconds(whole_s)
-            )
+        Some(Sequence {
+            first: &operations[first],
+            whole_s,
+            slow: slow.map(|step| &operations[*step]),
         })
-    })
+    });
+    Vec::from_iter(all).into_iter()
 }
 
 /// If only closed loops on one server are compared, their highest throughput is the answer, and the table has the curve.

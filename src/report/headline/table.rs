@@ -34,6 +34,7 @@ pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
             .flat_map(|finding| of_finding(run, finding)),
     );
     if run.chosen().is_none() && !run.is_undecided() {
+        all.extend(speed::series_of_whole_request(run));
         all.extend(beside(run).iter().map(|subject| run.series(subject)));
         all.extend(outage::series_beside(run));
         all.extend(balance::series(run));

@@ -533,7 +533,18 @@ fn count_effects(sent: &mut Sent, call: &SentCommand<'_>) {
         count(Effect::FieldTtl, command.name);
     }
     match command.write {
-        Some(Write::Delete | Write::Remove(_)) => count(Effect::Invalidation, command.name),
+        Some(Write::Delete) => count(Effect::Invalidation, command.name),
+        _ if command.in_ms.is_some()
+            && command.name.ends_with("expire")
+            && call
+                .words
+                .get(2)
+                .is_some_and(|time| time == b"0" || time.starts_with(b"-")) =>
+        {
+            count(Effect::Invalidation, command.name)
+        }
+        Some(Write::Remove(_)) => count(Effect::Removal, command.name),
+        Some(Write::Pop(_)) => count(Effect::Pop, command.name),
         Some(Write::Trim | Write::Cut(_)) => count(Effect::Trim, command.name),
         Some(Write::Increment | Write::Decrement | Write::Raise(_)) => {
             count(Effect::Bump, command.name)

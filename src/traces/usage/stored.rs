@@ -244,8 +244,8 @@ impl<'a> StoredCounter<'a> {
             stored.early_misses += misses - u64::from(readers & own != 0);
         }
         let (command, life) = (replayed.command, key.change(state, self.pops, stored));
-        if life.bytes > 0 && command.has(Flag::WholeValue) && state.length <= TOKEN_BYTES_MAX as u64
-        {
+        let is_short = command.has(Flag::WholeValue) && state.length <= TOKEN_BYTES_MAX as u64;
+        if life.bytes > 0 && (is_short || life.is_read && command.name == "hset") {
             *stored
                 .effects
                 .entry((Effect::Bump, command.name))

@@ -4,16 +4,52 @@ use super::topic::P99;
 use super::{Conclusion, Finding, each_variant, phases, ranking};
 use cachebench_model::plan::Phase;
 use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::application::OriginInterval;
 use cachebench_model::recording::metric::Scope;
-use cachebench_model::recording::records::{Recording, Repetition};
+use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition};
 use cachebench_model::stats::Summary;
 
 /// The share of failed requests above which no time answers 95% of them.
 pub const FAILED_MAX: f64 = 0.05;
 
+/// With fewer new queries for each answered one, the backlog of the database shrinks.
+const BACKLOG_STAYS: f64 = 0.97;
+
 /// Whether 95% of the requests were answered within the objective. A failed request was never answered.
 pub fn holds(p95_s: f64, failed_share: f64, objective_s: f64) -> bool {
     p95_s <= objective_s && failed_share <= FAILED_MAX
+}
+
+/// Whether the database was overloaded to the end of `phase`: during its last fifth, queries always waited for longer than the
+/// objective, and their backlog did not shrink.
+pub fn never_recovers(phase: &PhaseRecord, objective_s: f64) -> bool {
+    let Some(record) = phase
+        .application
+        .as_ref()
+        .filter(|record| record.asked_queries.is_some())
+    else {
+        return false;
+    };
+    let last = &record.timeline[record.timeline.len() * 4 / 5..];
+    // The requests end before the queries do.
+    let last = Vec::from_iter(last.iter().filter(|interval| interval.asked_queries > 0));
+    let [asked, answered] = [
+        |interval: &OriginInterval| interval.asked_queries,
+        |interval: &OriginInterval| interval.queries,
+    ]
+    .map(|count| {
+        last.iter()
+            .map(|interval| count(interval) as f64)
+            .sum::<f64>()
+    });
+    let mut waits_s = last
+        .iter()
+        .filter(|interval| interval.queries > 0)
+        .map(|interval| interval.connection_wait_max_s);
+    !last.is_empty()
+        && asked >= BACKLOG_STAYS * answered
+        && waits_s.all(|wait_s| wait_s > objective_s)
+        && answered > 0.0
 }
 
 /// The findings are about the last phase with events, or else about the last measured one.

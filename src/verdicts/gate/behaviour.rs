@@ -58,7 +58,9 @@ pub fn outside_input(plan: &Plan) -> Option<&'static str> {
         .application
         .as_ref()
         .map(|application| &application.origin.database);
-    if database.is_some_and(|database| !matches!(database, Database::Embedded { .. })) {
+    if database.is_some_and(|database| {
+        !matches!(database, Database::Embedded { .. } | Database::Fixed { .. })
+    }) {
         Some("a PostgreSQL server")
     } else if is_script(eviction::policy(plan)) {
         Some("a policy in Lua")

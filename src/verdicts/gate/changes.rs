@@ -80,6 +80,11 @@ fn undo_ttls_of_spaces(baseline: &Plan, candidate: &mut Plan) {
     }
 }
 
+pub(super) fn have_same_values([before, now]: [&Plan; 2]) -> bool {
+    let mut spaces = before.keys.spaces.iter().zip(&now.keys.spaces);
+    before.values == now.values && spaces.all(|(before, now)| before.values == now.values)
+}
+
 fn without_ttls(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     for phase in &mut plan.phases {

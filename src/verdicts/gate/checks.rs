@@ -6,11 +6,12 @@ use super::ab::wrong_nils::WrongNils;
 use super::ab::{AbMetric, CommandFinding, Finding};
 use super::exact::{self, FigureGate};
 use super::failures::{self, WhileTimed};
-use super::{AbResult, coverage, expectations};
+use super::{AbResult, changes, coverage, expectations};
 use crate::difference::{Difference, Omission};
 use crate::problems::failures::Failure;
-use crate::problems::{Problem, diagnose};
+use crate::problems::{Harm, Problem, diagnose};
 use crate::verdict::{GateVerdict, Passage};
+use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning;
@@ -43,6 +44,8 @@ pub enum Subject<'a> {
     Figure(&'a FigureGate),
     /// The baseline has no figure that can be compared.
     NoFigure,
+    /// The values have changed, and a run has no memory to compare.
+    NoMemory,
     /// A tolerance asks for a comparison, so it does not pass without one.
     UnusedTolerance(&'a Allowance, Option<Omission>),
     /// The index of one of the run's expectations.
@@ -178,6 +181,7 @@ impl<'a> Results<'a> {
             }
         }
         checks.extend(problems);
+        checks.extend(self.of_stored_baseline());
         let nils = self
             .whole_runs
             .into_iter()
@@ -270,6 +274,33 @@ impl<'a> Results<'a> {
                 .map(|nils| Subject::WrongNils(nils).is(Passage::Failed)),
         );
         checks
+    }
+
+    /// What the comparison with a stored baseline cannot show.
+    fn of_stored_baseline(&self) -> Vec<Check<'a>> {
+        let (Some(baseline), Some(run)) = (self.baseline, self.recording) else {
+            return Vec::new();
+        };
+        let spoiling = diagnose(baseline).into_iter().filter(|problem| {
+            matches!(
+                problem,
+                Problem::Warned {
+                    harm: Harm::SpoilsMetrics,
+                    ..
+                }
+            )
+        });
+        let lacks_memory = !changes::have_same_values([baseline, run].map(Recording::first_plan))
+            && self
+                .figures
+                .iter()
+                .all(|gate| gate.figure.unit() != Unit::Bytes);
+        let subjects = spoiling
+            .map(|problem| Subject::BaselineProblem(baseline, problem))
+            .chain(lacks_memory.then_some(Subject::NoMemory));
+        subjects
+            .map(|subject| subject.is(Passage::CannotTell))
+            .collect()
     }
 
     fn of_whole_runs(&self) -> Vec<Check<'a>> {

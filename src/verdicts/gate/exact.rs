@@ -271,8 +271,8 @@ mod tests {
             .unwrap();
         survival.groups[0].present -= 1;
         survival.present -= 1;
+        // The total of all survivors follows from that of the group.
         let expected = [
-            ("allkeys-lru", "survivors"),
             ("allkeys-lru", "survivors of read"),
             ("allkeys-lru", "survival.read"),
         ];

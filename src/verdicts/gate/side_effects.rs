@@ -11,6 +11,9 @@ use cachebench_workload::tolerance::Allowance;
 /// The most that the hash tables of the keys and of their TTLs take for each key. They keep their size if a few keys go.
 const TABLE_BYTES_PER_KEY: f64 = 32.0;
 
+/// A cache that takes this share of its limit is full.
+const FULL: f64 = 0.9;
+
 /// Passes the failed `gates` whose change is only a side effect. A figure with a tolerance of its own is judged by that.
 pub(super) fn excuse(gates: &mut [FigureGate], runs: [&Recording; 2], allowances: &[Allowance]) {
     let [baseline, candidate] = runs;
@@ -30,6 +33,16 @@ pub(super) fn excuse(gates: &mut [FigureGate], runs: [&Recording; 2], allowances
             .filter(|compared| compared.figure.measure_in(&retraced).is_none())
             .map(|compared| compared.figure.metric)
             .collect();
+        let has_lost = |is_wanted: fn(RunMeasure) -> bool| {
+            own().any(|compared| {
+                matches!(compared.figure.metric, AnyMetric::Run(measure) if is_wanted(measure))
+                    && compared.difference == Difference::Worse
+            })
+        };
+        let has_lost_group = has_lost(|measure| matches!(measure, RunMeasure::GroupSurvivors(_)));
+        let has_fewer_survivors =
+            has_lost_group || has_lost(|measure| measure == RunMeasure::Survivors);
+        let is_only_smaller = is_only_smaller(runs, [first, other]);
         let shared = shared_bytes(&baseline.variants[first], &candidate.variants[other]);
         for compared in gates
             .iter_mut()
@@ -40,9 +53,12 @@ pub(super) fn excuse(gates: &mut [FigureGate], runs: [&Recording; 2], allowances
                     usual.contains(&leader)
                 }
                 // Each refill of a full cache evicts a key.
-                (AnyMetric::Run(RunMeasure::EvictedKeys), _) => has_more_misses,
+                (AnyMetric::Run(RunMeasure::EvictedKeys), _) => {
+                    has_more_misses || has_fewer_survivors
+                }
+                (AnyMetric::Run(RunMeasure::Survivors), _) => has_lost_group,
                 (AnyMetric::Run(RunMeasure::BytesPerKey), _) => {
-                    Some(compared.gate.worse_by) <= shared
+                    is_only_smaller || Some(compared.gate.worse_by) <= shared
                 }
                 _ => false,
             };
@@ -55,6 +71,29 @@ pub(super) fn excuse(gates: &mut [FigureGate], runs: [&Recording; 2], allowances
             }
         }
     }
+}
+
+/// Whether the variants with these indices store the same values, and the candidate has a lower limit that it fills. Its memory is then
+/// that limit, and the hit ratio tells what the keys cost.
+fn is_only_smaller(runs: [&Recording; 2], variants: [usize; 2]) -> bool {
+    let [before, now] = [0, 1].map(|side| runs[side].variants[variants[side]].repetitions.first());
+    let (Some(before), Some(now)) = (before, now) else {
+        return false;
+    };
+    let Some(last) = now.samples.last() else {
+        return false;
+    };
+    let (limits, used) = match before.capacity_keys.zip(now.capacity_keys) {
+        Some(keys) => (keys, last.keys),
+        None => (
+            (before.maxmemory_bytes, now.maxmemory_bytes),
+            last.used_memory_bytes,
+        ),
+    };
+    let plans = [0, 1].map(|side| runs[side].experiment.plan(variants[side]));
+    (1..limits.0).contains(&limits.1)
+        && used as f64 >= FULL * limits.1 as f64
+        && changes::have_same_values(plans)
 }
 
 /// By how much the memory per key rises because fewer keys share the memory of the empty server.

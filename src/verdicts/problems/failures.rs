@@ -191,6 +191,7 @@ fn vanished(plan: &Plan, repetition: &Repetition) -> u64 {
 impl Failures {
     pub fn are_refusals(&self) -> bool {
         self.failure == Failure::Requests
+            && !self.kinds.is_empty()
             && self
                 .kinds
                 .iter()

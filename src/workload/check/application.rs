@@ -15,7 +15,7 @@ use cachebench_model::limits;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{
     self, ApplicationAction, ApplicationEvent, CachePlace, Database, LocalCache, LocalCapacity,
-    Origin, Phase, Plan,
+    Origin, Phase, Plan, Protection, Ttl,
 };
 use cachebench_support::url::libpq;
 use cachebench_support::words;
@@ -33,22 +33,57 @@ pub(super) fn application(
         return None;
     }
     let written = workload.application.value_or(syntax::Application::default);
+    let (ttl, ttl_jitter) = ttl(&written, cx);
     Some(Box::new(plan::Application {
         cache: written.cache.value_or(|| CachePlace::Global),
         servers: written.servers.value().0 as u32,
         balance: written.balance.value_or(|| plan::Balance::RoundRobin),
-        ttl: written.ttl.value().0,
+        ttl,
+        ttl_jitter,
         cache_timeout: written.cache_timeout.value().0,
-        local: local(&written, cx),
+        local: local(&written, ttl, cx),
         on_write: written.on_write.value_or(|| plan::OnWrite::Invalidate),
-        single_flight: written.single_flight.value(),
+        protection: protection(&written, cx),
         objective: written.objective.value().0,
         origin: origin(&workload.origin, cx),
         events: events(workload, phases, written.servers.value().0, cx),
     }))
 }
 
-fn local(written: &syntax::Application, cx: &Context<'_>) -> LocalCache {
+/// Returns the mean TTL, and the share by which it varies.
+fn ttl(written: &syntax::Application, cx: &Context<'_>) -> (Duration, f64) {
+    match written.ttl.value() {
+        Ttl::After(ttl) => (ttl, 0.0),
+        Ttl::Uniform { min, max } => (
+            (min + max) / 2,
+            max.saturating_sub(min).div_duration_f64(min + max),
+        ),
+        _ => {
+            cx.refuse(
+                written.ttl.span(),
+                "the `ttl` of an application is a time, as in 30s or 30s ± 20%",
+            );
+            (Duration::ZERO, 0.0)
+        }
+    }
+}
+
+fn protection(written: &syntax::Application, cx: &Context<'_>) -> Protection {
+    let both = written
+        .single_flight
+        .span()
+        .filter(|_| written.protection.is_written());
+    cx.refuse(
+        both,
+        "`single_flight` is a kind of `protection`; remove one of them",
+    );
+    written.protection.get().map_or(
+        Protection::of_flag(written.single_flight.value()),
+        |(protection, _)| *protection,
+    )
+}
+
+fn local(written: &syntax::Application, shared_ttl: Duration, cx: &Context<'_>) -> LocalCache {
     let local = written.local.value_or(syntax::LocalCache::default);
     let pages = local.pages.get().map(|(Count(pages), _)| *pages);
     let capacity = match (pages, local.bytes.get()) {
@@ -63,7 +98,7 @@ fn local(written: &syntax::Application, cx: &Context<'_>) -> LocalCache {
     let ttl = local.ttl.get().map(|(ttl, _)| ttl.0);
     LocalCache {
         capacity,
-        ttl: ttl.unwrap_or(written.ttl.value().0),
+        ttl: ttl.unwrap_or(shared_ttl),
     }
 }
 
@@ -96,6 +131,14 @@ fn origin(written: &Spanned<syntax::Origin>, cx: &Context<'_>) -> Origin {
         }
         Some(syntax::Origin::Map(OriginMap::Embedded(settings))) => embedded(settings),
         Some(syntax::Origin::Map(OriginMap::Spawn(settings))) => spawned(settings, None),
+        Some(syntax::Origin::Map(OriginMap::Fixed(settings))) => Origin {
+            database: Database::Fixed {
+                page_time: settings.page_time.value().0,
+                update_time: settings.update_time.value().0,
+                page_bytes: settings.page_size.value().0,
+            },
+            connections: settings.connections.value().0 as u32,
+        },
         Some(syntax::Origin::Map(OriginMap::Postgres(settings))) => postgres(settings, cx),
     }
 }
@@ -208,13 +251,27 @@ fn action(event: &Event, span: Span, servers: u64, cx: &Context<'_>) -> Option<A
 pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     if plan.application.is_some() {
         check_settings(plan, workload, cx);
-        check_target(plan, workload, cx);
+        if !cx.is_simulated {
+            check_connections(plan, workload, cx);
+            check_target(plan, workload, cx);
+        }
     }
 }
 
 fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
     let span = |refusal: &_| modes::span(refusal, workload, cx);
     modes::check(Mode::Application, plan, span, cx);
+    let is_local = plan
+        .application
+        .as_ref()
+        .is_some_and(|application| application.cache == CachePlace::Local);
+    if is_local
+        && plan
+            .directive(crate::POLICY)
+            .is_some_and(|policy| !policy.contains("lru"))
+    {
+        cx.warn("`policy` applies only to a shared cache; local caches evict the least recently used page");
+    }
     let origin = plan.application.as_ref().map(|one| &one.origin.database);
     let is_read_only =
         matches!(origin, Some(Database::Postgres { update, .. }) if update.is_empty());
@@ -223,6 +280,19 @@ fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
             SET price = price + 1 WHERE id = $1\" with allow: [update], or remove `set`. \
             Changed rows are not restored";
         cx.report(workload.phases.span().unwrap_or_default(), message);
+    }
+}
+
+fn check_connections(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    let connections = plan.application.as_ref().map_or(0, |application| {
+        u64::from(application.servers * application.origin.connections)
+    });
+    if connections > limits::CONNECTIONS_IN_RUN {
+        let message = format!(
+            "the application servers have {connections} connections to the database, and a run can open {}; use `cachebench simulate`, or lower `servers` or `connections`",
+            limits::CONNECTIONS_IN_RUN
+        );
+        cx.report(workload.application.span().unwrap_or_default(), message);
     }
 }
 

@@ -37,7 +37,7 @@ struct Data<'a> {
     shapes: Vec<super::key_types::Shape>,
 }
 
-/// The default number of requests that an application gets at the same time.
+/// The default number of requests that an application gets at the same time in a closed loop.
 const USERS: u32 = 1000;
 
 /// Checks the phases of a workload, and converts them to the form of the plan.
@@ -281,7 +281,8 @@ fn load(
         order,
         scattered,
         clients: match data.has_application && !phase.clients.is_written() {
-            true => USERS,
+            true if pace == cachebench_model::plan::Rate::Closed => USERS,
+            true => limits::USERS,
             false => phase.clients.value().0 as u32,
         },
         pipeline: phase.pipeline.value().0 as u32,

@@ -5,8 +5,37 @@ use std::path::{Path, PathBuf};
 use crate::context::Context;
 use crate::problem::Span;
 use crate::syntax::{Spawn, TargetMap};
-use cachebench_model::plan::{SpawnCommand, Target};
+use cachebench_model::plan::{Directive, SpawnCommand, Target};
 use cachebench_support::{mask, words};
+
+/// Takes the memory limit and the policy out of the arguments of a server, so that they count however they were written. A program that
+/// is told its port may be a script or a proxy, whose arguments mean something else.
+pub(super) fn take_directives(command: &mut SpawnCommand, target: &Target) -> Vec<Directive> {
+    let is_memcached = target.name().contains("memcached");
+    let (mut directives, mut place) = (Vec::new(), 0);
+    while let Some([option, value]) = command
+        .args
+        .get(place..place + 2)
+        .filter(|_| !command.passes_port())
+    {
+        let (name, value) = match option.as_str() {
+            "-m" | "--memory-limit" if is_memcached => ("memory-limit", format!("{value}mb")),
+            "--maxmemory" | "--maxmemory-policy" | "--maxmemory-samples" if !is_memcached => {
+                (&option[2..], value.clone())
+            }
+            _ => {
+                place += 1;
+                continue;
+            }
+        };
+        directives.push(Directive {
+            name: name.to_owned(),
+            value,
+        });
+        command.args.drain(place..place + 2);
+    }
+    directives
+}
 
 /// Takes the arguments out of the program of `target`. They replace those of the settings in `map`.
 pub(super) fn take(

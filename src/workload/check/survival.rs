@@ -84,7 +84,7 @@ pub(super) fn complete_groups(plan: &mut Plan, workload: &Workload) {
     if workload.survival.get().is_some() && settings(workload).is_none() {
         plan.following.source = SurvivalSource::Declined;
     }
-    plan.imply_groups();
+    plan.imply_groups(true);
 }
 
 /// Decides whether survival is checked, after the metrics of `plan` are known.

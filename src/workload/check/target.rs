@@ -58,7 +58,7 @@ pub(super) fn target(
         target = replaced((&target, &servers), option.clone(), cx);
     }
     let span = cx.target.as_ref().map(|(_, span)| *span).or(written.span());
-    let spawn_command = spawn_command::take(&mut target, map, span.unwrap_or(cx.document), cx);
+    let mut spawn_command = spawn_command::take(&mut target, map, span.unwrap_or(cx.document), cx);
     if let plan::Target::Endpoint(endpoint) = &mut target
         && endpoint.cluster
         && let Some(first) = endpoint.each_server().into_iter().next()
@@ -89,9 +89,16 @@ pub(super) fn target(
         }
     }
     let directives = map.and_then(written_directives);
+    let mut directives =
+        directives.map_or_else(Vec::new, |all| checked_directives(all, &target, cx));
+    // As for the server, an argument wins over the configuration file.
+    for argument in spawn_command::take_directives(&mut spawn_command, &target) {
+        directives.retain(|directive| directive.name != argument.name);
+        directives.push(argument);
+    }
     Driven {
         servers: deployment::of_target(&target, servers, cx),
-        directives: directives.map_or_else(Vec::new, |all| checked_directives(all, &target, cx)),
+        directives,
         spawn_command,
         target,
     }

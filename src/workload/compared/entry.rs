@@ -16,7 +16,14 @@ use cachebench_support::{mask, words};
 
 const CLIENT: &str = "client";
 /// The settings of an application that `compare` accepts.
-const OF_APPLICATION: [&str; 5] = ["cache", "servers", "balance", "on_write", "single_flight"];
+const OF_APPLICATION: [&str; 6] = [
+    "cache",
+    "servers",
+    "balance",
+    "on_write",
+    "protection",
+    "single_flight",
+];
 
 /// One combination of the compared values.
 pub(crate) struct Combination {

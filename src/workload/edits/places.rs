@@ -237,6 +237,13 @@ pub(crate) fn write_compared(name: &str, node: &Node, tree: &mut Node) -> Result
             Ok(())
         }
         Dimension::RATE => write_rate(node, tree),
+        Dimension::TTL
+            if field(tree, "application")
+                .or(field(tree, "origin"))
+                .is_some() =>
+        {
+            paths::set(tree, "application.ttl", node.clone(), node.span)
+        }
         Dimension::TTL if ttl::has_patterns(node) => ttl_patterns::write(node, tree),
         Dimension::TTL => write_ttl(node, tree),
         DISTRIBUTION => write_distribution(node, tree),

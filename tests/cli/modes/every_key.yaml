@@ -174,9 +174,11 @@ workload:
           application:
             all_of:
               - { one_of: [{}, { cache: near, local: { one_of: [{ pages: 10, ttl?: 1s }, { bytes: 1mb }] } }] }
-              - { servers?: 2, balance?: by_key, ttl?: 5s, on_write?: write_through, single_flight?: true, cache_timeout?: 1s, objective?: 50ms }
+              - { servers?: 2, balance?: by_key, ttl?: 5s, on_write?: write_through, cache_timeout?: 1s, objective?: 50ms }
+              - { one_of: [{}, { single_flight: true }, { protection: lock }] }
           origin:
             one_of:
               - { embedded: { page_time: 1ms, connections?: 1 } }
+              - { fixed: { page_time: 1ms, update_time?: 2ms, page_size?: 1kb } }
               - { postgres: { url: postgres://SERVER/shop, query: SELECT $1, update: SELECT $1, allow: [update] } }
     - labels?: { phases?: { main: at noon }, keys?: { a: carts }, variants?: { allkeys-lru: LRU }, metrics?: { main.hit_ratio: share of hits } }

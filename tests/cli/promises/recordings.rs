@@ -54,6 +54,10 @@ fn must_have_the_plans(mut old: Value, new: &Experiment, file: &str) {
         for phase in plan["phases"].as_array_mut().unwrap() {
             phase["is_flood"] = phase["is_named_flood"].take();
         }
+        if let Some(flag) = plan["application"]["single_flight"].as_bool() {
+            plan["application"]["single_flight"].take();
+            plan["application"]["protection"] = json!(if flag { "single_flight" } else { "none" });
+        }
         must_have(&plan, &json!(variant.plan), file);
     }
     let dimensions = new.dimensions().into_iter().map(|dimension| {

@@ -107,6 +107,37 @@ fn an_effect_that_is_gone_fails_whichever_command_had_it() {
 }
 
 #[test]
+fn a_removal_counts_by_what_it_removes() {
+    let page = "GET page:#; SET page:# ~100 EX 600; GET page:#; DEL page:#; GET page:#";
+    let tags = "SADD tags:# a b; SREM tags:# a; SMEMBERS tags:#; DEL tags:#";
+    let top = "ZADD top:# 1 a 2 b; ZREMRANGEBYRANK top:# 0 0; ZRANGE top:# 0 -1; DEL top:#";
+    for (before, old, new, sentences) in [
+        (
+            page,
+            "DEL page:#",
+            "DEL page:9#",
+            &["`page:*`: DEL no longer removes the keys that are read afterwards"][..],
+        ),
+        (
+            tags,
+            " SREM tags:# a;",
+            "",
+            &["`tags:*` is no longer invalidated with SREM"],
+        ),
+        (page, "DEL page:#", "EXPIRE page:# 0", &[]),
+        (top, "ZREMRANGEBYRANK top:# 0 0", "ZPOPMIN top:#", &[]),
+    ] {
+        let code = if sentences.is_empty() { 0 } else { 3 };
+        gate(
+            &each(100..120, before),
+            &each(100..120, &before.replace(old, new)),
+            code,
+            sentences,
+        );
+    }
+}
+
+#[test]
 fn regressions_are_named() {
     for (old, new, sentence) in [
         (

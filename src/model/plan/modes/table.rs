@@ -227,9 +227,7 @@ pub(super) const APPLICATION: Setting = row(
         No(
             "because its database would be measured too; run the workload on each server, and use `cachebench compare`",
         ),
-        No(
-            "because it has several caches and a database; use `cachebench run`, or remove `application` and `origin`",
-        ),
+        As("each query takes its `page_time`; `events`, `repeat` and limits for latency apply as in `run`"),
         No(
             "because its requests are views of pages, and not those that its cache gets; remove `application` and `origin`, and write \
         `values`, `ttl` and `on_miss`",

@@ -14,13 +14,22 @@ use super::pairs::Pair;
 use super::requests::{fall, rise, uses};
 
 /// Each effect with the words for a pattern that has it.
-const EFFECTS: [(Effect, &str); 6] = [
+const EFFECTS: [(Effect, &str); 7] = [
     (Effect::Invalidation, "invalidated"),
+    (Effect::Removal, "invalidated"),
     (Effect::Trim, "trimmed"),
     (Effect::Renewal, "given a new TTL"),
     (Effect::FieldTtl, "given TTLs for its fields"),
     (Effect::Bump, "updated"),
     (Effect::Write, "written"),
+];
+
+/// Each of these effects can take the place of another, as ZPOPMIN can take that of ZREMRANGEBYRANK.
+const REMOVING: [Effect; 4] = [
+    Effect::Invalidation,
+    Effect::Removal,
+    Effect::Pop,
+    Effect::Trim,
 ];
 
 /// `known` are the changes of the pattern's contents, which may already tell what a lost write leads to.
@@ -43,11 +52,12 @@ pub(super) fn changes(
     let has_more_misses = known.iter().any(|change| {
         change.finding.metric == Metric::Misses && change.rank() == (false, false, Verdict::Failed)
     });
-    let effects = EFFECTS.into_iter().filter(|(effect, _)| {
-        !has_more_misses || matches!(effect, Effect::Invalidation | Effect::Trim)
-    });
+    let effects = EFFECTS
+        .into_iter()
+        .filter(|(effect, _)| !has_more_misses || REMOVING.contains(effect));
     effects
         .filter_map(|effect| lost_effect(pair, effect))
+        .chain(misdirected(pair))
         .min_by_key(Change::rank)
 }
 
@@ -167,11 +177,52 @@ fn turns_with(trace: &Usage, pattern: usize) -> Vec<u64> {
     turns.into_iter().map(|(count, _)| count).collect()
 }
 
+/// The number of writes that are no refills.
+fn updates(pair: &Pair<'_>) -> [u64; 2] {
+    pair.both(|usage| {
+        usage
+            .stored
+            .written_bytes
+            .count()
+            .saturating_sub(usage.stored.misses)
+    })
+}
+
+fn is_replaced(pair: &Pair<'_>, effect: Effect, lost: u64) -> bool {
+    let others = REMOVING.into_iter().filter(|other| *other != effect);
+    REMOVING.contains(&effect)
+        && 2 * others
+            .map(|other| rise(pair.both(|usage| calls(usage, other))))
+            .sum::<u64>()
+            > lost
+}
+
+/// The invalidations are still sent, but no read misses because of them, so they name other keys or another database.
+fn misdirected(pair: &Pair<'_>) -> Option<Change> {
+    let (command, _) = commands(pair.now, Effect::Invalidation).max_by_key(|(_, calls)| *calls)?;
+    let misses = pair.both(|usage| usage.stored.deleted_misses);
+    let sent = pair.both(|usage| calls(usage, Effect::Invalidation));
+    let lookups = pair.both(|usage| usage.stored.hits + usage.stored.misses);
+    let stays = 2 * fall(sent).max(fall(lookups)) < misses[0];
+    // If the application stores the new value itself, it has more writes that follow no miss.
+    let is_stored_again = 2 * rise(updates(pair)) > misses[0];
+    let sentence = format!(
+        "`{}`: {} no longer removes the keys that are read afterwards",
+        pair.name(),
+        upper(command)
+    );
+    (misses[0] > FEW && misses[1] == 0 && stays && !is_stored_again && !pair.is_polled())
+        .then(|| Change::of_count(pair.name(), Metric::Commands, (misses, "key"), sentence))
+}
+
 /// An effect that the pattern had is gone, while its other traffic stays. An effect that is only rarer counts if it is a removal.
 fn lost_effect(pair: &Pair<'_>, (effect, words): (Effect, &str)) -> Option<Change> {
     let (command, _) = commands(pair.before, effect).max_by_key(|(_, calls)| *calls)?;
     let calls = pair.both(|usage| calls(usage, effect));
     let lost = fall(calls);
+    if is_replaced(pair, effect, lost) {
+        return None;
+    }
     let lookups = pair.both(|usage| usage.stored.hits + usage.stored.misses);
     let writes = pair.both(|usage| usage.stored.written_bytes.count());
     // A test that is gone takes the writes before its trims with it, and the lookups around other effects.
@@ -183,13 +234,7 @@ fn lost_effect(pair: &Pair<'_>, (effect, words): (Effect, &str)) -> Option<Chang
     let are_tests_kept = 2 * fall(around) < lost;
     let is_gone = calls[1] == 0;
     // Writing the new value keeps a cache right as well as an invalidation does.
-    let updates = pair.both(|usage| {
-        usage
-            .stored
-            .written_bytes
-            .count()
-            .saturating_sub(usage.stored.misses)
-    });
+    let updates = updates(pair);
     // Fewer commands alone prove nothing: they may have become one multi-key command.
     let has_less_effect = effect != Effect::Invalidation
         || fall(pair.both(|usage| usage.stored.deleted_misses)) > FEW;
@@ -197,19 +242,21 @@ fn lost_effect(pair: &Pair<'_>, (effect, words): (Effect, &str)) -> Option<Chang
         && is_gone
         && lost > FEW
         && has_less_effect
-        && (effect != Effect::Invalidation || 2 * rise(updates) < lost);
+        && (!matches!(effect, Effect::Invalidation | Effect::Removal) || 2 * rise(updates) < lost);
     let is_found = match effect {
-        Effect::Invalidation | Effect::Trim if is_gone => {
+        Effect::Invalidation | Effect::Removal | Effect::Trim if is_gone => {
             are_tests_kept || lost > FEW && 2 * around[1] > around[0]
         }
-        Effect::Invalidation | Effect::Trim => {
+        Effect::Invalidation | Effect::Removal | Effect::Trim => {
             let is_clear = lost > FEW && around[0] == around[1]
                 || lost as f64 >= 1.5 * chance(calls) && lost * 2 >= calls[0];
-            are_tests_kept && has_less_effect && is_clear
+            // Fewer removals of elements may have become one of several elements.
+            are_tests_kept && has_less_effect && is_clear && effect != Effect::Removal
         }
         // To save a value less often is an improvement, although each write has restarted its TTL.
         Effect::Renewal
-            if Command::named(command).is_some_and(|command| command.has(Flag::WholeValue)) =>
+            if Command::named(command).is_some_and(|command| command.has(Flag::WholeValue))
+                && 2 * fall(writes) >= lost =>
         {
             false
         }
