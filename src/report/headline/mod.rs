@@ -170,7 +170,7 @@ fn failed_expectations(run: &Run<'_>) -> Option<String> {
             only.text,
             run.with(&[run.recorded_as(&only.variant)?.label])
         )),
-        _ => Some(format!("{} expectations were not met", failed.len())),
+        _ => Some("several expectations were not met".to_owned()),
     }
 }
 

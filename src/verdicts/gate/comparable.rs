@@ -1,5 +1,6 @@
 //! Decides whether two recordings are comparable, and which of their variants match.
 
+use cachebench_model::limits::USERS;
 use cachebench_model::plan::Experiment;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -186,20 +187,28 @@ pub fn plan_differences(first: &Experiment, other: &Experiment) -> Vec<Differenc
     of_each_plan(first, other, of_plans)
 }
 
-/// Copies the lengths of automatic warm-ups from `other`. They are derived from other settings, so they must not count as a difference.
-fn with_warm_ups_of(other: &Plan, mut plan: Plan) -> Plan {
+/// Copies the settings from `other` that no workload states, so that they do not count as a difference. These are the lengths of
+/// automatic warm-ups, and the default number of requests that an application with a `rate` has at the same time.
+fn with_unstated_of(other: &Plan, mut plan: Plan) -> Plan {
+    /// That default in baselines with a `BEHAVIOUR` below 16.
+    const STORED_USERS: u32 = 1000;
     for (own, other) in plan.phases.iter_mut().zip(&other.phases) {
-        if (own.lasts_until_steady || other.lasts_until_steady)
-            && let Some((own, other)) = own.load_mut().zip(other.load())
-        {
+        let is_automatic = own.lasts_until_steady || other.lasts_until_steady;
+        let Some((own, other)) = own.load_mut().zip(other.load()) else {
+            continue;
+        };
+        if is_automatic {
             own.until = other.until;
+        }
+        if let (STORED_USERS, USERS) | (USERS, STORED_USERS) = (own.clients, other.clients) {
+            own.clients = other.clients;
         }
     }
     plan
 }
 
 pub(super) fn of_plans(first: &Plan, other: &Plan) -> Vec<Difference> {
-    let mut found = workload(&with_warm_ups_of(other, first.clone()), other);
+    let mut found = workload(&with_unstated_of(other, first.clone()), other);
     if first.seed != other.seed {
         found.push(difference(Aspect::Seed, "seed", [first.seed, other.seed]));
     }
