@@ -104,7 +104,9 @@ pub(crate) fn must_agree(recording: &Recording) {
         between(&page, "<table", "</table>").replace(['<', '>'], "|"),
         between(&markdown.stdout, "\n|", "\n\n").to_owned(),
     ];
-    let unquoted = figures.answer.split(['\u{201c}', '\u{201d}']).step_by(2);
+    // Names and expectations are quoted from the workload, and are no results.
+    let quotes = ['\u{201c}', '\u{201d}', '`'];
+    let unquoted = figures.answer.split(quotes).step_by(2);
     let told = recording
         .variants
         .iter()
