@@ -71,7 +71,7 @@ impl<'a> Users<'a> {
         })
     }
 
-    /// Whether all clients wait for an answer.
+    /// Whether every client has a request in flight.
     #[inline]
     pub(super) fn are_busy(&self) -> bool {
         self.waiting >= u64::from(self.load.clients.max(1))

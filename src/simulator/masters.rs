@@ -110,7 +110,7 @@ impl Master {
         self.cache.clear();
     }
 
-    /// Lets the master look for expired keys.
+    /// Advances the master's clock, and runs its active expiry.
     pub fn advance_to(&mut self, now_ms: u64) {
         self.cache.advance_to(now_ms);
     }

@@ -74,7 +74,7 @@ impl<'a> Simulation<'a> {
         Duration::from_nanos(self.servers.now_ns)
     }
 
-    /// Queries that were asked before go on.
+    /// Advances the clock without new requests. Running and queued database queries continue.
     pub fn pause(&mut self, length: Duration) {
         let end_ns = self.servers.now_ns.saturating_add(nanoseconds(length));
         while self.servers.next_ns() <= end_ns {

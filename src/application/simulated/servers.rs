@@ -20,7 +20,7 @@ use cachebench_traffic::rng::derive;
 const LOCAL_NS: u64 = 20_000;
 const SHARED_NS: u64 = 200_000;
 
-/// The end of a request, which its user sees after `delay_ns`.
+/// The response to a request. It reaches the user after `delay_ns`.
 pub(super) struct Answer {
     pub(super) request: Request,
     pub(super) tier: Option<Tier>,
@@ -44,7 +44,7 @@ pub(super) struct Servers<'a> {
     rows: Vec<Row>,
     pub(super) statistics: Statistics,
     pub(super) waiting: Waiting,
-    /// The queries that further requests can join, by their page and their server. A lock has no server.
+    /// The running queries that later misses wait for, by page and application server. The server is `None` under a lock, which all share.
     shared_queries: HashMap<(u32, Option<u32>), u32>,
     /// When each server has last invalidated a page.
     invalidated_ns: HashMap<(u32, u32), u64>,

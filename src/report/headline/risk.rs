@@ -17,7 +17,7 @@ use cachebench_verdicts::findings::{Conclusion, phases};
 use cachebench_verdicts::problems::failures::{Failure, Failures};
 use cachebench_verdicts::problems::{Harm, Problem};
 
-/// From this share on, the sentence about failed requests says how many of all they are.
+/// At this error rate or above, the answer also gives the failed requests as a share of all requests.
 const MOSTLY_FAILED: f64 = 0.5;
 
 /// The failures of one kind in all phases: those of the worst variant, and the number of each affected variant from high to low.

@@ -14,7 +14,7 @@ use cachebench_verdicts::findings::ranking::{room, tells_apart};
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{Basis, Conclusion, Finding, phases};
 
-/// Memory from before the run that is a smaller share of the peak hardly changes what a reader takes from it.
+/// The answer mentions the memory in use before the run only if it is at least this share of the peak.
 const BEFORE_MIN: f64 = 0.05;
 const PEAK: AnyMetric = AnyMetric::Run(RunMeasure::UsedMemory);
 

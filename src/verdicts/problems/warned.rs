@@ -36,7 +36,7 @@ pub(super) fn all(recording: &Recording) -> impl Iterator<Item = Problem<'_>> {
 /// A warning that the workload expects is no problem.
 fn is_expected(warning: &Warning, recording: &Recording) -> bool {
     let plan = recording.first_plan();
-    // An objective for the recovery announces that the server may be restarted or replaced.
+    // A workload that limits the recovery time expects a restart or a failover.
     let expects_outage = limits_recovery(plan, |_| true);
     let mut phases = warning
         .places
