@@ -385,6 +385,8 @@ fn key_sample(bytes: &[u8]) -> KeySample {
         reads_per_s: Some(number(5)),
         hit_ratio: Some(number(6)),
         remarks: Vec::new(),
+        unsized_values: None,
+        is_after_lfu: false,
         sampled: (0..500).map(key).collect(),
     }
 }

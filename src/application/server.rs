@@ -195,12 +195,9 @@ impl<D: Database> AppServer<D> {
 
     /// With a lock, only one server queries the page, and the others wait until it is in the cache.
     async fn query_in_turn(&self, key: &PageKey, token: LeaseToken) -> Result<Page, Failure> {
-        let Some(shared) = self
-            .shared
-            .as_ref()
-            .filter(|_| self.protection.takes_lock())
-        else {
-            return Ok(self.query_and_store(key, token).await?.0);
+        let shared = match &self.shared {
+            Some(shared) if self.protection.takes_lock() => shared,
+            _ => return Ok(self.query_and_store(key, token).await?.0),
         };
         loop {
             let has_lock = shared.lock(&key.name, LOCK_LENGTH).await;

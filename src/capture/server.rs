@@ -343,6 +343,8 @@ impl<'a> Sampler<'a> {
             reads_per_s: traffic.map(|(reads_per_s, _)| reads_per_s),
             hit_ratio: traffic.and_then(|(_, hit_ratio)| hit_ratio),
             remarks: self.remarks,
+            unsized_values: None,
+            is_after_lfu: false,
             sampled,
         };
         Ok(Capture {

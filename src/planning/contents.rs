@@ -12,9 +12,7 @@ use cachebench_sizing::contents::{Contents, Counters, equally_weighted};
 use cachebench_sizing::monitoring::series::Metric;
 use cachebench_sizing::policy::Policy;
 use cachebench_sizing::sample::capture::FoundKey;
-use cachebench_sizing::sample::capture::{
-    Capture, HotKey, UNSIZED_VALUES, WeightedKey, unreached_replicas,
-};
+use cachebench_sizing::sample::capture::{Capture, HotKey, WeightedKey, unreached_replicas};
 use cachebench_support::input::BadInput;
 use cachebench_traces::key_pattern::printable_name;
 use cachebench_traces::reactions::SampledSizes;
@@ -37,10 +35,10 @@ pub fn read(files: &mut Files) -> Result<(Contents, Option<SampledSizes>), BadIn
         if Policy(contents.maxmemory_policy.clone()).ignores_reads() {
             notes.push("With this policy, idle times count from the last write, so idle keys may still be read.".to_owned());
         }
-        notes.extend_from_slice(&capture.sample.remarks);
-        if contents.has_sampled_modules {
-            notes.retain(|note| !note.starts_with(UNSIZED_VALUES));
+        if !contents.has_sampled_modules {
+            notes.extend(capture.sample.unsized_values.clone());
         }
+        notes.extend_from_slice(&capture.sample.remarks);
     }
     contents.notes.extend(sampled.notes);
     let reported = sampled

@@ -179,6 +179,8 @@ impl Server {
             reads_per_s: Some(LOOKUPS_PER_S.into()),
             hit_ratio: Lookups::of(&minute).hit_ratio(),
             remarks: Vec::new(),
+            unsized_values: None,
+            is_after_lfu: false,
             sampled: sampled.collect(),
         });
         capture.activity = Some(Activity {
@@ -303,6 +305,8 @@ fn the_memory_of_a_freshly_loaded_server_has_its_measured_misses() {
         reads_per_s: None,
         hit_ratio: None,
         remarks: Vec::new(),
+        unsized_values: None,
+        is_after_lfu: false,
         sampled: sampled.collect(),
     });
     let policies = ["allkeys-lru".to_owned()];

@@ -274,7 +274,7 @@ impl Files {
             && is_dump
             && !self.is_for_contents
         {
-            if only.sample.remarks.iter().any(|remark| remark == AFTER_LFU) {
+            if only.sample.is_after_lfu {
                 return Err(BadInput(format!("{}: {AFTER_LFU}", path.display())));
             }
             rdb::check_accesses(&only.sample)

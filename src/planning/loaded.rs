@@ -11,6 +11,7 @@ use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format::percent;
 use cachebench_sizing::advice::ServerKind;
+use cachebench_sizing::error::SizingError;
 use cachebench_sizing::fit::described::Described;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources, server_kind};
 use cachebench_sizing::fit::source_notes::Doubt;
@@ -373,7 +374,9 @@ impl Loaded {
         };
         let mut predictor = predictor.map_err(|error| {
             let text = error.text(sources.server_kind());
-            BadInput(if self.is_idle() && !text.contains(IDLE) {
+            let names_idleness = matches!(error, SizingError::UnknownHitRatio)
+                && sources.server_kind() == ServerKind::Redis;
+            BadInput(if self.is_idle() && !names_idleness {
                 format!("{IDLE}; capture it again under its usual traffic. As it is, {text}")
             } else {
                 text

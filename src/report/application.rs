@@ -79,7 +79,8 @@ impl ApplicationFigures {
                 (phase.elapsed_s > 0.0).then(|| one.queries as f64 / phase.elapsed_s)
             }),
             asked_per_s: each(&|phase, one| {
-                Some(one.asked_queries.filter(|_| phase.elapsed_s > 0.0)? as f64 / phase.elapsed_s)
+                let asked = one.asked_queries?;
+                (phase.elapsed_s > 0.0).then(|| asked as f64 / phase.elapsed_s)
             }),
             duplicate_share: each(&|_, one| share(one.duplicate_queries, one.queries)),
             query_time_s: queries

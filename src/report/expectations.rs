@@ -98,7 +98,9 @@ fn observed(
         (unit(one), symbol(one.comparison))
     });
     let is_in_limit = expectation.is_none_or(|expected| holds(left, expected.comparison, right));
-    if let Some(told) = why_not_met(recording, verdict).filter(|_| !verdict.held) {
+    if !verdict.held
+        && let Some(told) = why_not_met(recording, verdict)
+    {
         return told;
     }
     // A verdict can fail although its values compare as asked, if they are those of batches.

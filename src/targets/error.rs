@@ -118,6 +118,15 @@ pub enum TargetError {
 }
 
 impl TargetError {
+    /// Whether the server has named the directive `name` when it refused to start or to be configured.
+    pub fn refuses_directive(&self, name: &str) -> bool {
+        match self {
+            Self::NotUp { log, .. } => log.contains(name),
+            Self::Command { command, .. } => command.split(' ').any(|word| word == name),
+            _ => false,
+        }
+    }
+
     /// Returns the code of the server's error reply, such as `NOPERM`, if the server rejected a command.
     #[must_use]
     pub fn code(&self) -> Option<&str> {

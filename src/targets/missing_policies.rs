@@ -4,7 +4,6 @@ use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::TargetError;
 use super::program::Program;
 use super::spawned::Spawned;
 use cachebench_model::plan::{Directive, Target};
@@ -62,7 +61,7 @@ fn has_policy(program: &Path, policy: &str) -> Option<bool> {
         START_LIMIT,
     ) {
         Ok(_) => Some(true),
-        Err(TargetError::NotUp { log, .. }) if log.contains(POLICY) => Some(false),
+        Err(error) if error.refuses_directive(POLICY) => Some(false),
         Err(_) => None,
     }
 }

@@ -138,35 +138,59 @@ pub fn resolve(
     read: &ReadFile<'_>,
     support: &DirectiveSupport<'_>,
 ) -> Result<Resolved, Problems> {
-    let mut loader = Loader::new(file, text);
-    let mut tree = loader.tree(file, text);
-    let resolved =
-        (tree.as_mut()).and_then(|tree| loader.resolve(file, tree, changes, read, support));
+    let attempt = |changes: &Changes| {
+        let mut loader = Loader::new(file, text);
+        let mut tree = loader.tree(file, text);
+        let resolved =
+            (tree.as_mut()).and_then(|tree| loader.resolve(file, tree, changes, read, support));
+        (loader, tree, resolved)
+    };
+    let (loader, tree, resolved) = attempt(changes);
     if let Some(resolved) = resolved
         && loader.problems.count() == 0
     {
         return Ok(resolved);
     }
     let mut problems = loader.problems.into_problems();
-    let has_options = !changes.edits.is_empty() || changes.target.is_some();
-    if let Some(tree) = tree
-        && has_options
-    {
-        for problem in &mut problems {
-            offer_removal(problem, &tree);
-        }
+    if let Some(tree) = tree {
+        offer_removals(&mut problems, &tree, changes, &|changes| {
+            attempt(changes).0.problems.count()
+        });
     }
     Err(Problems::new(loader.sources, problems))
 }
 
-/// An option can conflict with a setting of a file that the user does not want to edit, such as an example.
-fn offer_removal(problem: &mut Problem, tree: &Node) {
-    if let Some(path) = paths::path_to(tree, problem.span)
-        && let Some(key) = path.rsplit('.').next()
-        && problem.span.source == 0
-        && problem.message.contains(&format!("remove `{key}`"))
+/// An option can conflict with a setting of a file that the user does not want to edit, such as an example. If fewer problems are left
+/// without that setting, the message says how to remove it.
+fn offer_removals(
+    problems: &mut [Problem],
+    tree: &Node,
+    changes: &Changes,
+    count_problems: &dyn Fn(&Changes) -> usize,
+) {
+    let file_alone = Changes {
+        edits: Vec::new(),
+        target: None,
+        ..changes.clone()
+    };
+    let has_options = !changes.edits.is_empty() || changes.target.is_some();
+    if !has_options || count_problems(&file_alone) > 0 {
+        return;
+    }
+    let count = problems.len();
+    for problem in problems
+        .iter_mut()
+        .filter(|problem| problem.span.source == 0)
     {
-        problem.message += &format!(". To remove it for this command, add --set {path}=");
+        let Some(path) = paths::path_to(tree, problem.span) else {
+            continue;
+        };
+        let mut without = changes.clone();
+        without.edits.push(Edit::at("--set", &path, ""));
+        if count_problems(&without) < count {
+            problem.message +=
+                &format!(". To remove this setting for one command, add --set {path}=");
+        }
     }
 }
 
@@ -237,6 +261,7 @@ impl Loader {
             tree: edited.clone(),
             is_printable,
             warnings: self.warnings.clone(),
+            overridden: self.overridden.clone(),
             has_target_option: changes.target.is_some(),
         })
     }

@@ -9,6 +9,8 @@ pub(super) struct Loader {
     pub(super) problems: ProblemList,
     /// Warnings about YCSB properties that are not supported, and about values that the command line replaces.
     pub(super) warnings: Vec<String>,
+    /// The options whose setting a `--set` gives too.
+    pub(super) overridden: Vec<String>,
     /// The entries of the file's `compare` that the command line has changed or removed.
     pub(super) replaced_entries: Vec<String>,
 }
@@ -24,6 +26,7 @@ impl Loader {
             sources: vec![source],
             problems: ProblemList::default(),
             warnings: Vec::new(),
+            overridden: Vec::new(),
             replaced_entries: Vec::new(),
         }
     }

@@ -18,6 +18,8 @@ pub struct Resolved {
     pub is_printable: bool,
     /// What the command line has replaced. The plan has these warnings too.
     pub warnings: Vec<String>,
+    /// The options whose setting a `--set` gives too.
+    pub overridden: Vec<String>,
 }
 
 impl Resolved {

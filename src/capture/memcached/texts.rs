@@ -354,6 +354,8 @@ impl Texts {
                 .filter(|all| *all > 0.0)
                 .and_then(|all| Some(stats.per_s(HITS)? / all)),
             remarks: self.remarks(keys, &slabs),
+            unsized_values: None,
+            is_after_lfu: false,
             sampled: weighted.iter().map(charged).collect(),
         };
         Ok(Capture {

@@ -26,7 +26,7 @@ use super::id_range;
 use super::names::{self, Content};
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
-use cachebench_sizing::sample::capture::{Capture, UNSIZED_VALUES, WeightedKey};
+use cachebench_sizing::sample::capture::{Capture, WeightedKey};
 use cachebench_sizing::sample::key_sample::{KeySample, SCHEMA, SampledKey};
 use cachebench_traces::key_pattern;
 
@@ -317,7 +317,13 @@ impl Keys {
     }
 
     fn remarks(&self, total: &Total) -> Vec<String> {
-        let remark = total.remarkable_bytes().map(|bytes| {
+        // Values of unknown size may explain the missing memory, and have their own remark.
+        let unexplained_bytes = if self.opaque_bytes == 0 {
+            total.remarkable_bytes()
+        } else {
+            None
+        };
+        let remark = unexplained_bytes.map(|bytes| {
             format!(
                 "The server used {} more than its keys explain, for example for clients, the replication backlog, or unused capacity \
                  in strings that APPEND has extended. To measure the keys, sample the running server (cachebench capture \
@@ -325,28 +331,32 @@ impl Keys {
                 format::bytes(bytes as f64)
             )
         });
-        let of_modules = (self.opaque_bytes > 0).then(|| {
-            let rest = match total.unexplained_bytes {
-                0 => String::new(),
-                bytes => format!(
-                    " They may also hold the {} that no key explains.",
-                    format::bytes(bytes as f64)
-                ),
-            };
-            format!(
-                "{UNSIZED_VALUES} ({}). They count with their size in the file, {}, but can \
-                 need several times as much.{rest} To measure them, add a sample of the running server (cachebench capture redis://HOST).",
-                format::list(&Vec::from_iter(self.opaque_types.iter().cloned()), 3),
-                format::bytes(self.opaque_bytes as f64)
-            )
-        });
         let of_fields = self
             .has_expiring_hashes
             .then(|| "Hashes whose fields all expire count as keys with a TTL, although a `volatile-*` policy does not evict them.".to_owned());
-        [of_modules.or(remark), of_fields, unmeasured(&self.server)]
+        [remark, of_fields, unmeasured(&self.server)]
             .into_iter()
             .flatten()
             .collect()
+    }
+
+    fn unsized_values(&self, total: &Total) -> Option<String> {
+        if self.opaque_bytes == 0 {
+            return None;
+        }
+        let rest = match total.unexplained_bytes {
+            0 => String::new(),
+            bytes => format!(
+                " They may also hold the {} that no key explains.",
+                format::bytes(bytes as f64)
+            ),
+        };
+        Some(format!(
+            "A dump does not show the memory of module values and arrays ({}). They count with their size in the file, {}, but can \
+             need several times as much.{rest} To measure them, add a sample of the running server (cachebench capture redis://HOST).",
+            format::list(&Vec::from_iter(self.opaque_types.iter().cloned()), 3),
+            format::bytes(self.opaque_bytes as f64)
+        ))
     }
 
     fn finish(self, names: &[Vec<u8>]) -> Result<KeySample, RdbError> {
@@ -355,6 +365,7 @@ impl Keys {
         }
         let total = self.memory.total();
         let remarks = self.remarks(&total);
+        let unsized_values = self.unsized_values(&total);
         let sampled = self.sampled.into_iter().zip(key_pattern::patterns(names));
         let sampled = sampled.map(|(drawn, pattern)| SampledKey {
             pattern,
@@ -373,6 +384,8 @@ impl Keys {
             reads_per_s: None,
             hit_ratio: None,
             remarks,
+            unsized_values,
+            is_after_lfu: false,
             sampled: sampled.collect(),
         })
     }

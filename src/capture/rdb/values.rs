@@ -115,6 +115,13 @@ mod tests {
     fn the_value_of_a_module_has_its_own_type() {
         let capture = dump(b"\x07\x01k\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\0");
         assert_eq!(capture.kinds["*"].value_type, "ReJSON-RL");
-        assert!(capture.sample.remarks[0].contains("ReJSON-RL"));
+        assert!(
+            capture
+                .sample
+                .unsized_values
+                .as_ref()
+                .unwrap()
+                .contains("ReJSON-RL")
+        );
     }
 }

@@ -308,7 +308,7 @@ fn take_sample(
     );
     let unreached = unreached_replicas(&capture.unreached_replicas)
         .filter(|text| Some(text) != early_warning.as_ref());
-    terminal::warnings(unreached.iter().chain(&capture.sample.remarks));
+    terminal::warnings(unreached.iter().chain(capture.sample.all_remarks()));
     capture
         .log_cost
         .iter()

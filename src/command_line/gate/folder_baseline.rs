@@ -94,13 +94,13 @@ impl FolderBaseline {
         let is_removed = |test: &&TestResult| {
             is_whole && test.ending != Ending::Skipped && !existing.contains(test.name.as_str())
         };
-        let why = "The baseline has this test, but it is not among the workloads. If it was removed on purpose, record the baseline again.";
+        let why = "The baseline has this test, but it is not among the workloads. If it was removed or renamed on purpose, record the baseline again.";
         Ok(Baselines {
             folders,
             outdated,
             removed: listed()
                 .filter(is_removed)
-                .map(|test| TestResult::new(&test.name, Ending::Skipped, why))
+                .map(|test| TestResult::new(&test.name, Ending::Error, why))
                 .collect(),
         })
     }
@@ -195,6 +195,12 @@ mod tests {
             .map(|test| test.name.as_str())
             .collect();
         assert_eq!(removed, ["lost", "invalid"]);
+        assert!(
+            found
+                .removed
+                .iter()
+                .all(|test| test.ending == Ending::Error)
+        );
         assert!(
             baselines(&["new"])
                 .unwrap_err()

@@ -216,10 +216,7 @@ fn answer(
     let recording = ttl_search::search(&name, |ttls| {
         edit.values = ttls;
         let resolved = with_ttls(edit.clone())?;
-        if resolved
-            .warnings
-            .contains(&workload::overridden(&edit.option))
-        {
+        if resolved.overridden.contains(&edit.option) {
             let why = "--set gives the TTL that `--find ttl` is to search; remove one of the two";
             return Err(BadInput(why.to_owned()).into());
         }

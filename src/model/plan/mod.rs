@@ -419,6 +419,13 @@ pub struct Expectation {
 }
 
 impl Expectation {
+    /// The text without the phase that an objective for all phases has before it, as in `mix: p99 < 2ms`.
+    pub fn condition(&self) -> &str {
+        self.text
+            .split_once(": ")
+            .map_or(&self.text, |(_, condition)| condition)
+    }
+
     pub fn metrics(&self) -> impl Iterator<Item = AnyMetric> + use<> {
         self.sides.into_iter().filter_map(Side::metric)
     }

@@ -446,9 +446,8 @@ fn of_application(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
         PhaseMeasure::CacheErrors => application.cache_errors as f64,
         PhaseMeasure::Queries => application.queries as f64,
         PhaseMeasure::AskedQueries => application.asked_queries? as f64,
-        PhaseMeasure::SlowShare => {
-            application.slow_requests.filter(|_| phase.due > 0)? as f64 / phase.due as f64
-        }
+        PhaseMeasure::SlowShare if phase.due == 0 => return None,
+        PhaseMeasure::SlowShare => application.slow_requests? as f64 / phase.due as f64,
         PhaseMeasure::DuplicateQueries => application.duplicate_queries as f64,
         PhaseMeasure::StaleReads => application.stale_reads? as f64,
         PhaseMeasure::StaleAgeMax => application.stale_age.max_s,

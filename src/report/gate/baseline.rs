@@ -129,8 +129,9 @@ impl Row<'_> {
 
     fn change(&self) -> String {
         let before = self.0.gate.baseline;
-        let Some(now) = self.0.gate.candidate.filter(|_| !self.is_same()) else {
-            return MISSING.to_owned();
+        let now = match self.0.gate.candidate {
+            Some(now) if !self.is_same() => now,
+            _ => return MISSING.to_owned(),
         };
         let sign = if now < before { '−' } else { '+' };
         let change = format!("{sign}{}", self.amount((now - before).abs()));

@@ -206,8 +206,11 @@ fn stale_shares<'a>(run: &Run<'a>) -> Vec<Entry<'a>> {
 }
 
 pub(super) fn stale_pages(run: &Run<'_>) -> Option<String> {
+    if !run.is_about(Topic::Application) {
+        return None;
+    }
     let stale = stale_shares(run);
-    let most = stale.first().filter(|_| run.is_about(Topic::Application))?;
+    let most = stale.first()?;
     Some(format!(
         "{} of the page views were stale{}",
         format::percent(most.value),

@@ -47,10 +47,6 @@ pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
     all
 }
 
-pub(super) fn tell_beside(run: &Run<'_>) -> Option<String> {
-    imbalance(run.recording).filter(|_| run.is_about(Topic::HitRatio) || run.is_about(Topic::Speed))
-}
-
 fn masters(run: &Run<'_>, variant: usize) -> Option<u32> {
     Some(run.experiment.plan(variant).target.cluster_size()?.0)
 }

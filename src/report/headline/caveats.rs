@@ -78,10 +78,10 @@ pub(super) fn all(run: &Run<'_>, findings: &[Finding]) -> Vec<String> {
 }
 
 fn ended_early(run: &Run<'_>) -> Option<String> {
-    let last = &phases::measured(run.plan)
-        .last()
-        .filter(|_| !run.is_complete())?
-        .name;
+    if run.is_complete() {
+        return None;
+    }
+    let last = &phases::measured(run.plan).last()?.name;
     let all = &run.recording.variants;
     let missing = all
         .iter()

@@ -72,6 +72,7 @@ pub fn of(recording: &Recording) -> Headline {
         ..0,
         outage::cause(&run).or_else(|| speed::tell_whole_request(&run)),
     );
+    sentences.splice(..0, risk::tell_unknown(&run));
     if sentences.is_empty() {
         sentences.extend(risk.take());
     }
@@ -175,23 +176,23 @@ fn failed_expectations(run: &Run<'_>) -> Option<String> {
 }
 
 /// What explains the findings, but can be left out of a long answer.
-fn details(run: &Run<'_>) -> impl Iterator<Item = String> {
-    let is_hit_ratio = run.is_about(Topic::HitRatio) && !run.is_undecided();
-    let of_keys = [
-        single::by_space(run)
-            .filter(|_| is_hit_ratio && !run.is_compared)
-            .map(|clause| capitalized(&clause) + "."),
-        single::values(run, &survival::groups(run)).filter(|_| is_hit_ratio && !run.is_compared),
-        speed::misses(run).and_then(|hits| single::values(run, &[hits])),
-    ];
-    let others = [
-        outage::tell_beside(run),
-        balance::tell_beside(run),
-        fates::lever(run),
-        speed::tell_replica_lag(run),
-        risk::tell_kept_writes(run).filter(|_| run.topic != Topic::Outage),
-    ];
-    of_keys.into_iter().chain(others).flatten()
+fn details(run: &Run<'_>) -> Vec<String> {
+    let mut details = Vec::new();
+    if run.is_about(Topic::HitRatio) && !run.is_undecided() && !run.is_compared {
+        details.extend(single::by_space(run).map(|clause| capitalized(&clause) + "."));
+        details.extend(single::values(run, &survival::groups(run)));
+    }
+    details.extend(speed::misses(run).and_then(|hits| single::values(run, &[hits])));
+    details.extend(outage::tell_beside(run));
+    if run.is_about(Topic::HitRatio) || run.is_about(Topic::Speed) {
+        details.extend(imbalance(run.recording));
+    }
+    details.extend(fates::lever(run));
+    details.extend(speed::tell_replica_lag(run));
+    if run.topic != Topic::Outage {
+        details.extend(risk::tell_kept_writes(run));
+    }
+    details
 }
 
 /// Adds the findings behind the caveats and the table to those that answer the question.

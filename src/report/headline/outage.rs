@@ -78,15 +78,18 @@ pub(super) fn tell(run: &Run<'_>, finding: &Finding) -> Vec<String> {
 
 /// Adds the events to an answer with the metrics that the workload names.
 pub(super) fn tell_beside(run: &Run<'_>) -> Option<String> {
-    if run.plan.answer.is_empty() || run.topic == Topic::Outage {
+    if run.plan.answer.is_empty() || run.topic == Topic::Outage || cause(run).is_some() {
         return None;
     }
-    interruption(run, &outage::finding(run.recording).values).filter(|_| cause(run).is_none())
+    interruption(run, &outage::finding(run.recording).values)
 }
 
 /// What has caused the figures of an answer that is about something else than the outage.
 pub(super) fn cause(run: &Run<'_>) -> Option<String> {
-    empty_master(run).filter(|_| !run.plan.answer.is_empty() && run.topic != Topic::Outage)
+    if run.plan.answer.is_empty() || run.topic == Topic::Outage {
+        return None;
+    }
+    empty_master(run)
 }
 
 /// Whether the sentence about the requests that were due during the outages has all failed requests of the run.
@@ -164,9 +167,10 @@ pub(super) fn series_beside(run: &Run<'_>) -> Option<Series> {
                 .new_master_s
                 .filter(|named_s| outage.length_s - named_s > LIBRARY_MIN_S)
         });
-        later
-            .reduce(f64::max)
-            .filter(|_| !run.experiment.plan(variant.index).client.is_plain())
+        if run.experiment.plan(variant.index).client.is_plain() {
+            return None;
+        }
+        later.reduce(f64::max)
     });
     (!entries.is_empty()).then(|| Series {
         note: Some("New master: the time until a replica took over, if the client library needed clearly longer."),
@@ -438,11 +442,8 @@ pub(super) fn losses<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
         .into_iter()
         .rfind(|subject| first.is_some() && lowest(subject) < least)
     {
-        Some(after) => before
-            .filter(|_| !run.is_compared)
-            .into_iter()
-            .chain([after])
-            .collect(),
+        Some(after) if run.is_compared => vec![after],
+        Some(after) => before.into_iter().chain([after]).collect(),
         None => Vec::new(),
     }
 }

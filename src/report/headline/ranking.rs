@@ -81,7 +81,11 @@ pub(super) fn tell(run: &Run<'_>, subject: &Subject<'_>, finding: &Finding) -> O
         }
         _ => None,
     };
-    let spaces = single::by_space(run).filter(|_| run.is_about(Topic::HitRatio));
+    let spaces = if run.is_about(Topic::HitRatio) {
+        single::by_space(run)
+    } else {
+        None
+    };
     Some(
         optimum
             .into_iter()

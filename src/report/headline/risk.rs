@@ -15,7 +15,7 @@ use cachebench_support::words::counted;
 use cachebench_verdicts::findings::topic::Topic;
 use cachebench_verdicts::findings::{Conclusion, phases};
 use cachebench_verdicts::problems::failures::{Failure, Failures};
-use cachebench_verdicts::problems::{Harm, Problem};
+use cachebench_verdicts::problems::{Harm, Problem, spoiler};
 
 /// At this error rate or above, the answer also gives the failed requests as a share of all requests.
 const MOSTLY_FAILED: f64 = 0.5;
@@ -43,16 +43,18 @@ fn affected<'a>(run: &Run<'a>) -> Vec<Affected<'a>> {
                 own.map(|failures| failures.count as f64).sum()
             };
             let entries = run.affected(total);
-            let worst = Failures {
+            let mut worst = Failures {
                 count: entries.first()?.value as u64,
-                // Each client library has its own errors during an outage, which the report lists.
                 kinds: alike
                     .iter()
-                    .filter(|_| !(run.is_compared && run.topic == Topic::Outage))
                     .flat_map(|failures| failures.kinds.clone())
                     .collect(),
                 ..alike[0].clone()
             };
+            // Each client library has its own errors during an outage, which the report lists.
+            if run.is_compared && run.topic == Topic::Outage {
+                worst.kinds.clear();
+            }
             Some(Affected { worst, entries })
         });
     of_kinds.collect()
@@ -74,6 +76,24 @@ pub(super) fn warning<'a>(run: &Run<'a>) -> Option<&'a Warning> {
         }
         _ => no_room(),
     }
+}
+
+/// Says that the metric that was asked for is unknown, if a problem has spoiled it.
+pub(super) fn tell_unknown(run: &Run<'_>) -> Option<String> {
+    let subject = run.subject_of(run.deciding()?)?;
+    let spoiled = run
+        .variants
+        .iter()
+        .filter(|variant| spoiler(run.recording, variant.record, subject.selector).is_some());
+    let labels: Vec<&str> = spoiled.map(|variant| variant.label).collect();
+    if labels.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "This run cannot tell the {}{}, so the figures show only what it counted.",
+        subject.title(),
+        run.with(&labels)
+    ))
 }
 
 /// Tells the worst warning, and each problem that no warning and no finding tells.

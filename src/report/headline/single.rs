@@ -74,12 +74,12 @@ fn spaces<'a>(run: &Run<'a>) -> Vec<Measured<'a>> {
 
 /// The key spaces with the lowest hit ratios, and that with the highest. A steady state has its own table of all.
 pub(super) fn telling_spaces<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
+    if run.basis == Basis::Steady {
+        return Vec::new();
+    }
     let spaces = spaces(run);
     let telling = spaces.iter().take(LOWEST_MAX).chain(spaces.last());
-    telling
-        .filter(|_| run.basis != Basis::Steady)
-        .map(|(subject, _)| subject.clone())
-        .collect()
+    telling.map(|(subject, _)| subject.clone()).collect()
 }
 
 /// Names the key spaces with the lowest and the highest hit ratio.

@@ -316,13 +316,7 @@ fn goal(run: &Run<'_>, objectives: &[Objective<'_>]) -> String {
                 };
                 format!("at most {} misses/s{when}", format::limit(limit))
             }
-            // The names of the variants stand before the condition.
-            _ => objective
-                .text
-                .rsplit(": ")
-                .next()
-                .unwrap_or_default()
-                .to_owned(),
+            _ => objective.condition().to_owned(),
         }
     });
     let mut goals: Vec<_> = goals.collect();

@@ -30,10 +30,11 @@ pub(super) fn is_usual(subject: &Subject<'_>) -> bool {
 
 /// A sentence has room for few phases, but the table of a single variant for all. The throughput of a search is that of one trial.
 pub(super) fn of_all_phases<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
-    let phases = phases::measured(run.plan)
+    if !searches(run.recording).is_empty() {
+        return Vec::new();
+    }
+    phases::measured(run.plan)
         .into_iter()
-        .filter(|_| searches(run.recording).is_empty());
-    phases
         .flat_map(|phase| USUAL.map(|measure| run.subject(phase, measure)))
         .collect()
 }
@@ -62,10 +63,10 @@ pub(super) fn misses<'a>(run: &Run<'a>) -> Option<Subject<'a>> {
 }
 
 pub(super) fn explain(run: &Run<'_>) -> Option<String> {
-    let phase = *run
-        .asked_phases()
-        .first()
-        .filter(|_| run.is_about(Topic::Speed) && searches(run.recording).is_empty())?;
+    if !run.is_about(Topic::Speed) || !searches(run.recording).is_empty() {
+        return None;
+    }
+    let phase = *run.asked_phases().first()?;
     if !run.is_compared {
         let sequence = sequences(run, phase).find(|sequence| sequence.slow.is_some())?;
         return Some(format!(
@@ -129,9 +130,10 @@ struct Sequence<'a> {
 }
 
 fn common_sequence<'a>(run: &Run<'a>) -> Option<Sequence<'a>> {
-    let phase = *run.asked_phases().first().filter(|_| {
-        run.is_about(Topic::Speed) && !run.is_compared && searches(run.recording).is_empty()
-    })?;
+    if !run.is_about(Topic::Speed) || run.is_compared || !searches(run.recording).is_empty() {
+        return None;
+    }
+    let phase = *run.asked_phases().first()?;
     sequences(run, phase).find(|sequence| sequence.first.share >= COMMON && sequence.slow.is_none())
 }
 
@@ -237,9 +239,10 @@ pub(super) fn clause_beside(run: &Run<'_>) -> Option<String> {
             .recording
             .starved(run.variants[0].record, None)
             .is_some();
-    of_phase(run, phase)
-        .filter(|_| !is_spoilt)
-        .map(|told| format!("the server answered {told}"))
+    if is_spoilt {
+        return None;
+    }
+    of_phase(run, phase).map(|told| format!("the server answered {told}"))
 }
 
 /// Such as `50k requests/s with a p99 latency of 47 µs in phase “mix” (with 8 clients)`. The load says that this need not be the server's limit.

@@ -125,13 +125,17 @@ fn lower_p99(run: &Run<'_>, stalls: &PhaseStalls) -> Option<String> {
 }
 
 fn effect(run: &Run<'_>, stalls: &PhaseStalls, findings: &[Finding]) -> Option<String> {
-    let variant = run
-        .recorded_as(&stalls.variant)
-        .filter(|_| matter(run, stalls))?;
+    if !matter(run, stalls) {
+        return None;
+    }
+    let variant = run.recorded_as(&stalls.variant)?;
     let place = run.in_phase(&stalls.phase) + &run.with(&[variant.label]);
     if stalls.unplanned().next().is_none() {
         // A busy machine has its own sentence.
-        let p99 = lower_p99(run, stalls).filter(|_| busy_share(findings).is_none())?;
+        if busy_share(findings).is_some() {
+            return None;
+        }
+        let p99 = lower_p99(run, stalls)?;
         return Some(format!(
             "Without cachebench's own delays{place}, p99 would be {p99}."
         ));

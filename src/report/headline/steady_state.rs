@@ -120,7 +120,7 @@ pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
                 has_misses(state).then(|| format::estimated_count(state.misses_per_s))
             }),
             column("memory", &|state| {
-                memory(state).filter(|_| !asks_for_memory)
+                if asks_for_memory { None } else { memory(state) }
             }),
             column("keys", &|state| Some(format::short(state.keys as f64))),
             column("warm after", &|state| Some(warm_up(state))),
@@ -147,7 +147,11 @@ pub(super) fn series(run: &Run<'_>) -> Vec<Series> {
     vec![
         once_warm,
         column("warm memory", &|state| {
-            memory(state).filter(|_| asks_for_memory && state.relation != Relation::Filling)
+            if asks_for_memory && state.relation != Relation::Filling {
+                memory(state)
+            } else {
+                None
+            }
         }),
     ]
 }

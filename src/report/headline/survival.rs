@@ -21,12 +21,13 @@ pub(super) fn explain(run: &Run<'_>) -> Option<String> {
     } else if !run.is_compared {
         return evicted_nothing(run);
     }
-    let mut on_other_servers = run
-        .variants
+    let told = like_chance(run, &run.subject_of(run.deciding()?)?);
+    if told.is_some() || !run.experiment.varies(Dimension::TARGET) {
+        return told;
+    }
+    run.variants
         .iter()
-        .filter(|_| run.experiment.varies(Dimension::TARGET));
-    like_chance(run, &run.subject_of(run.deciding()?)?)
-        .or_else(|| on_other_servers.find_map(|variant| of_memcached(run, *variant)))
+        .find_map(|variant| of_memcached(run, *variant))
 }
 
 /// Explains why sampled LRU keeps a group about as well as random eviction, if its deviations from exact LRU can account for that.

@@ -8,6 +8,7 @@ use crate::{Run, RunEnd, evictions, warnings};
 use cachebench_model::plan::{Capacity, Directive, Phase};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_targets::Info;
+use cachebench_targets::RunningTarget;
 use cachebench_targets::is_common_policy;
 use cachebench_targets::memory_overhead::MemoryOverhead;
 use cachebench_verdicts::assumed_rate;
@@ -31,14 +32,21 @@ impl Run<'_> {
             {
                 continue;
             }
-            match self.launch(&target, self.plan.directives.clone(), 0) {
-                Err(RunEnd::Failed(RunError::Target(why))) if why.contains(POLICY) => {
+            match RunningTarget::launch(
+                self.plan,
+                &target,
+                &self.plan.directives,
+                0,
+                self.interrupt,
+            ) {
+                Ok(_) => {}
+                Err(error) if error.refuses_directive(POLICY) => {
                     let why = format!(
-                        "the server does not take the policy `{policy}`, so no variant was run; leave it out, or try --target embedded. {why}"
+                        "the server does not take the policy `{policy}`, so no variant was run; leave it out, or try --target embedded. {error}"
                     );
                     return Err(RunEnd::Failed(RunError::Target(why)));
                 }
-                launched => drop(launched?),
+                Err(error) => return Err(self.stop(error)),
             }
         }
         Ok(())

@@ -122,7 +122,7 @@ pub(crate) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
     let remarks = sources
         .capture
         .iter()
-        .flat_map(|one| one.sample.remarks.iter().cloned());
+        .flat_map(|one| one.sample.all_remarks().cloned());
     let own = [
         part_of_cluster("RDB files contain", sources.coverage()),
         part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),

@@ -213,11 +213,9 @@ impl Predictor {
             &mut notes,
         );
         // What the fit has assumed now matters only for other traffic.
-        notes.order.extend(
-            notes
-                .sources
-                .extract_if(.., |note| !capture.sample.remarks.contains(note)),
-        );
+        notes.order.extend(notes.sources.extract_if(.., |note| {
+            capture.sample.all_remarks().all(|remark| remark != note)
+        }));
         notes
             .sources
             .extend(watched.notes(sources.log.is_some(), sources.given.hit_ratio.is_some()));

@@ -19,8 +19,6 @@ pub(crate) const PATTERNS_MAX: usize = 10;
 /// Chance and the errors of MEMORY USAGE explain up to this factor between the mean memory of the sampled keys and that of all keys. A
 /// larger one is due to a few large keys.
 pub const CHANCE_MAX: f64 = 1.3;
-/// The start of a remark that a sample of the running server makes needless.
-pub const UNSIZED_VALUES: &str = "A dump does not show the memory of module values and arrays";
 
 /// A sample of the keys of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -452,6 +450,8 @@ impl Capture {
         own.keys = own.keys.saturating_add(more.keys);
         own.dataset_bytes = own.dataset_bytes.saturating_add(more.dataset_bytes);
         own.sampled.extend(more.sampled);
+        own.unsized_values = own.unsized_values.take().or(more.unsized_values);
+        own.is_after_lfu |= more.is_after_lfu;
         for remark in more.remarks {
             if !own.remarks.contains(&remark) {
                 own.remarks.push(remark);

@@ -37,6 +37,7 @@ pub fn check(capture: &mut Capture) {
         for key in weighted.chain(found).chain(&mut capture.sample.sampled) {
             key.idle_s = None;
         }
+        capture.sample.is_after_lfu = true;
         capture.sample.remarks.push(AFTER_LFU.to_owned());
     }
     let remark = wrapped(capture);

@@ -99,8 +99,20 @@ pub struct KeySample {
     /// Notes for the user about the sample, as complete sentences.
     #[serde(default)]
     pub remarks: Vec<String>,
+    /// A further note if a dump has values whose memory it does not show. A sample of the running server makes it needless.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsized_values: Option<String>,
+    /// Whether the idle times were left out, because the server's policy was changed from LFU.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_after_lfu: bool,
     /// The sampled keys. Each key had the same chance to be sampled.
     pub sampled: Vec<SampledKey>,
+}
+
+impl KeySample {
+    pub fn all_remarks(&self) -> impl Iterator<Item = &String> {
+        self.unsized_values.iter().chain(&self.remarks)
+    }
 }
 
 /// A sampled key without its name.

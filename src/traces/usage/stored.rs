@@ -357,12 +357,13 @@ impl Life {
             || command
                 .ttl_option
                 .is_some_and(|at| replayed.words.len() > at);
-        let Some(ttl_ms) = state
-            .ttl_ms
-            .filter(|_| !is_kept || is_set && !keeps_ttl(replayed))
-        else {
-            self.is_used_since_ttl = true;
-            return;
+        let is_new_ttl = !is_kept || is_set && !keeps_ttl(replayed);
+        let ttl_ms = match state.ttl_ms {
+            Some(ttl_ms) if is_new_ttl => ttl_ms,
+            _ => {
+                self.is_used_since_ttl = true;
+                return;
+            }
         };
         stored.ttls_ms.add(ttl_ms);
         stored.has_computed_ttls |= command.date.is_some() || !ttl_ms.is_multiple_of(100);

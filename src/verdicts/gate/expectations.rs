@@ -44,14 +44,15 @@ pub fn spoiler<'a>(recording: &'a Recording, verdict: &Verdict) -> Option<Proble
             .unwrap_or(measured[side])
     });
     let index = recording.experiment.index_of(&variant.label)?;
-    let not_warm =
-        warmth::problem((index, variant)).filter(|_| !holds(left, expectation.comparison, right));
-    not_warm.or_else(|| {
-        metrics
-            .into_iter()
-            .flatten()
-            .find_map(|metric| problems::spoiler(recording, variant, metric))
-    })
+    if !holds(left, expectation.comparison, right)
+        && let Some(not_warm) = warmth::problem((index, variant))
+    {
+        return Some(not_warm);
+    }
+    metrics
+        .into_iter()
+        .flatten()
+        .find_map(|metric| problems::spoiler(recording, variant, metric))
 }
 
 /// An expectation that was not met is inconclusive if another run might meet it.
@@ -134,7 +135,10 @@ pub fn slowest_recovery(
             expectation.comparison,
             Comparison::Less | Comparison::AtMost
         );
-    let selector = Selector::of(plan, metric).filter(|_| is_limit)?;
+    if !is_limit {
+        return None;
+    }
+    let selector = Selector::of(plan, metric)?;
     let times = variant
         .repetitions
         .iter()

@@ -18,7 +18,11 @@ pub enum Harm {
 
 pub(super) fn all(recording: &Recording) -> impl Iterator<Item = Problem<'_>> {
     recording.warnings.iter().filter_map(|warning| {
-        let (check, harm) = weigh(warning.kind).filter(|_| !is_expected(warning, recording))?;
+        let (check, harm) = weigh(warning.kind)?;
+        if is_expected(warning, recording) {
+            return None;
+        }
+
         let check = match warning.kind {
             Kind::MissedEvent if !warning.subject.is_empty() => {
                 format!("event: {}", warning.subject)

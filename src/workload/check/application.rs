@@ -69,14 +69,12 @@ fn ttl(written: &syntax::Application, cx: &Context<'_>) -> (Duration, f64) {
 }
 
 fn protection(written: &syntax::Application, cx: &Context<'_>) -> Protection {
-    let both = written
-        .single_flight
-        .span()
-        .filter(|_| written.protection.is_written());
-    cx.refuse(
-        both,
-        "`single_flight` is a kind of `protection`; remove one of them",
-    );
+    if written.protection.is_written() {
+        cx.refuse(
+            written.single_flight.span(),
+            "`single_flight` is a kind of `protection`; remove one of them",
+        );
+    }
     written.protection.get().map_or(
         Protection::of_flag(written.single_flight.value()),
         |(protection, _)| *protection,

@@ -13,11 +13,10 @@ use cachebench_support::{mask, words};
 pub(super) fn take_directives(command: &mut SpawnCommand, target: &Target) -> Vec<Directive> {
     let is_memcached = target.name().contains("memcached");
     let (mut directives, mut place) = (Vec::new(), 0);
-    while let Some([option, value]) = command
-        .args
-        .get(place..place + 2)
-        .filter(|_| !command.passes_port())
-    {
+    if command.passes_port() {
+        return directives;
+    }
+    while let Some([option, value]) = command.args.get(place..place + 2) {
         let (name, value) = match option.as_str() {
             "-m" | "--memory-limit" if is_memcached => ("memory-limit", format!("{value}mb")),
             "--maxmemory" | "--maxmemory-policy" | "--maxmemory-samples" if !is_memcached => {

@@ -117,6 +117,7 @@ impl Loader {
     fn warn_of_overridden(&mut self, edit: &Edit) {
         if !edit.is_default {
             self.warnings.push(overridden(&edit.option));
+            self.overridden.push(edit.option.clone());
         }
     }
 

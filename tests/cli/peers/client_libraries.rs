@@ -157,22 +157,25 @@ fn cluster(
     (EmbeddedCluster::start(&options).expect("a cluster"), folder)
 }
 
-/// Returns the first key `PREFIX:NUMBER` of the first of three masters, and its number.
-fn key_on_first_master(prefix: &str, library: &Library) -> (String, u64) {
-    let name = library.workload();
-    let keys = (0..).map(|number| (format!("{prefix}:{name}:{number}"), number));
+/// Returns the first key `PREFIXNUMBER` of the first of three masters, and its number.
+fn key_on_first_master(prefix: &str) -> (String, u64) {
+    let keys = (0..).map(|number| (format!("{prefix}{number}"), number));
     let mut there = keys.filter(|(key, _)| slot::of_key(key.as_bytes()) < 5461);
     there.next().expect("a third of all keys")
 }
 
-/// Waits until the calls to a node have incremented `key` several times.
-fn wait_for_calls(node: SocketAddr, (key, _): &(String, u64)) {
+/// Waits until the calls to a node have incremented the key that matches `pattern` several times.
+fn wait_for_calls(node: SocketAddr, pattern: &str) {
     let client = redis::Client::open(format!("redis://{node}")).expect("a URL");
     let mut connection = client.get_connection().expect("a connection");
-    // There is an error if the key does not exist yet, or if the node is not its master yet.
+    // There is no count if the key does not exist yet, or if the node is not its master yet.
     let mut count = || {
+        let keys: Vec<String> = redis::cmd("KEYS")
+            .arg(pattern)
+            .query(&mut connection)
+            .ok()?;
         redis::cmd("GET")
-            .arg(key)
+            .arg(keys.first()?)
             .query::<u64>(&mut connection)
             .ok()
     };
@@ -186,7 +189,10 @@ fn wait_for_calls(node: SocketAddr, (key, _): &(String, u64)) {
         {
             return;
         }
-        assert!(began.elapsed() < LIMIT, "nobody increments {key} at {node}");
+        assert!(
+            began.elapsed() < LIMIT,
+            "nobody increments {pattern} at {node}"
+        );
         thread::sleep(Duration::from_millis(10));
     }
 }
@@ -218,17 +224,18 @@ fn failover(libraries: &[Library]) -> (Vec<[Noticed; 2]>, f64) {
     let (mut cluster, _folder) = cluster(3, 1, &[("cluster-node-timeout", "2000")]);
     let nodes = cluster.addresses();
     let (master, replica, port) = (nodes[0], nodes[3], nodes[1].port());
-    let real = |library: &Library| key_on_first_master("real", library);
-    let emulated = |library: &Library| key_on_first_master("cachebench", library);
+    let real = |library: &Library| key_on_first_master(&format!("real:{}:", library.workload())).0;
+    // A run chooses a prefix that leaves each key in the slot of its own name.
+    let (_, number) = key_on_first_master("");
+    let emulated = |library: &Library| format!("cachebench:{}:*:{number}", library.workload());
 
-    let call = |library: &Library| library.call(port, &real(library).0);
+    let call = |library: &Library| library.call(port, &real(library));
     let callers: Vec<Caller> = libraries.iter().map(call).collect();
     let stop = StopFlag::new();
     let (results, pause_s): (Vec<Noticed>, f64) = thread::scope(|scope| {
         let running = StopAtEnd(&stop);
         let pause = scope.spawn(|| longest_pause_s(&stop));
         let start = |library| {
-            let (_, number) = emulated(library);
             let stop = &stop;
             scope.spawn(move || emulate(library, port, number, LOAD, stop))
         };

@@ -316,6 +316,8 @@ fn sample(requests: &[u32]) -> KeySample {
         reads_per_s: Some(1000.0),
         hit_ratio: None,
         remarks: Vec::new(),
+        unsized_values: None,
+        is_after_lfu: false,
         sampled,
     }
 }

@@ -47,7 +47,10 @@ pub(super) fn changes(
         || pair.before.stored.hits > FEW && has_only(pair.now, Effect::Invalidation)
     {
         // A timer or a worker may not have started in a short run.
-        return gone(traces, pairs, pair).filter(|_| !pair.is_polled());
+        if pair.is_polled() {
+            return None;
+        }
+        return gone(traces, pairs, pair);
     }
     let has_more_misses = known.iter().any(|change| {
         change.finding.metric == Metric::Misses && change.rank() == (false, false, Verdict::Failed)
@@ -84,8 +87,10 @@ fn gone(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Option<Chan
         // Other applications, or code without tests, read the keys that the tests only invalidate.
         let is_invalidated =
             pair.before.sent.commands > FEW && has_only(pair.before, Effect::Invalidation);
-        return lost_effect(pair, EFFECTS[0])
-            .filter(|_| is_invalidated && still_tested(traces, pairs, pair.index));
+        if !is_invalidated || !still_tested(traces, pairs, pair.index) {
+            return None;
+        }
+        return lost_effect(pair, EFFECTS[0]);
     }
     let is_alike = |new: &PatternUsage| {
         new.stored.has_collections == pair.before.stored.has_collections || new.stored.hits == hits
