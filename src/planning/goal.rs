@@ -4,20 +4,19 @@ use std::str::FromStr;
 
 use crate::steady::is_about_a_change;
 use cachebench_model::plan::Dimension;
-use cachebench_model::plan::{Load, Phase, Plan};
+use cachebench_model::plan::{Phase, Plan};
 use cachebench_support::input::BadInput;
 use cachebench_workload::{Edit, Setting};
 
 const FIND: &str = "--find";
 
-/// Returns the objective for a database that takes `limit_per_s` misses. It suffers from the worst second of a flood, and otherwise
+/// Returns the objectives for a database that takes `limit_per_s` misses. It suffers from the worst second of a flood, and otherwise
 /// from the mean.
 ///
 /// # Errors
 ///
-/// When the workload has no rate, because misses per second mean nothing at one that cachebench has assumed. Also when
-/// phases read at the same time, because an objective would give each of them the whole limit.
-pub fn database_objective(plan: &Plan, limit_per_s: f64) -> Result<String, BadInput> {
+/// When the workload has no rate, because misses per second mean nothing at one that cachebench has assumed.
+pub fn database_objectives(plan: &Plan, limit_per_s: f64) -> Result<Vec<String>, BadInput> {
     let lacks_rate = |(index, phase): (usize, &Phase)| {
         let is_closed = phase
             .load()
@@ -28,24 +27,15 @@ pub fn database_objective(plan: &Plan, limit_per_s: f64) -> Result<String, BadIn
         let why = "--database-limit needs the rate of the reads; add it, as in `--rate 10k/s`";
         return Err(BadInput(why.to_owned()));
     }
-    for group in (0..plan.phases.len()).map(|index| plan.together_with(index)) {
-        let together = plan.phases.get(group).unwrap_or_default().iter();
-        let mut reading =
-            together.filter(|phase| !phase.is_warm_up && phase.load().is_some_and(Load::reads));
-        if let (Some(Phase { name: first, .. }), Some(Phase { name: second, .. })) =
-            (reading.next(), reading.next())
-        {
-            return Err(BadInput(format!(
-                "--database-limit cannot add up the misses of the parallel phases `{first}` and `{second}`. Give each its part of the limit, \
-                 as in `--objective '{first}.misses_per_second <= 500/s'`, or describe both as key spaces of one `traffic` phase"
-            )));
-        }
+    if !is_about_a_change(plan) {
+        return Ok(vec![format!("misses_per_second <= {limit_per_s}/s")]);
     }
-    Ok(if is_about_a_change(plan) {
-        format!("peak_misses <= {}", limit_per_s.floor())
-    } else {
-        format!("misses_per_second <= {limit_per_s}/s")
-    })
+    let mut objectives = vec![format!("peak_misses <= {}", limit_per_s.floor())];
+    // While a master is down, its reads go to the database too.
+    if !plan.events.is_empty() {
+        objectives.push(format!("peak_errors <= {}", limit_per_s.floor()));
+    }
+    Ok(objectives)
 }
 
 /// What a search varies.
@@ -148,13 +138,14 @@ mod tests {
     #[test]
     fn a_limit_is_for_the_mean_unless_there_is_a_flood_and_needs_a_rate() {
         let objective = |phases: &str| {
-            database_objective(
+            database_objectives(
                 parse(&format!("keys: 9\nphases: [ {phases} ]"))
                     .unwrap()
                     .first(),
                 50.0,
             )
             .ok()
+            .map(|all| all.join(", "))
         };
         assert_eq!(
             objective("read: { rate: 99/s }").unwrap(),
@@ -167,6 +158,9 @@ mod tests {
         assert_eq!(objective("read"), None);
         let beside = |other| objective(&format!("parallel: [ read: {{ rate: 9/s }}, {other} ]"));
         assert_eq!(beside("flood: { rate: 9/s }").unwrap(), "peak_misses <= 50");
-        assert_eq!(beside("read: { name: job, rate: 9/s }"), None);
+        assert_eq!(
+            beside("read: { name: job, rate: 9/s }").unwrap(),
+            "misses_per_second <= 50/s"
+        );
     }
 }

@@ -197,7 +197,7 @@ impl Loaded {
             .and_then(|bytes| converted.buffered_replies(plan, bytes));
         self.caveats
             .extend(replies.map(|text| format!("For today's server, {text}.")));
-        notes.extend(estimates(plan).chain(converted.notes));
+        notes.extend(estimates(plan).into_iter().chain(converted.notes));
         self.caveats.extend(converted.caveats);
         self.doubts.extend(converted.doubts);
         if converted.has_unknown_sizes && self.sizes.is_none() {
@@ -406,9 +406,9 @@ impl Loaded {
     }
 }
 
-fn estimates(plan: &Plan) -> impl Iterator<Item = String> {
-    let warnings = Mode::Plan.warnings(plan).into_iter();
-    warnings.map(|text| format!("In the workload, {text}."))
+fn estimates(plan: &Plan) -> Option<String> {
+    let text = Mode::Plan.assumed_rate(plan, cachebench_simulator::closed_loop_rate(plan))?;
+    Some(format!("In the workload, {text}."))
 }
 
 /// What a workload says of its server's memory.

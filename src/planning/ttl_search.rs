@@ -1,12 +1,18 @@
 //! `simulate --find ttl`: which TTLs are simulated, and which of them must meet the objectives.
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::collections::btree_map::Entry;
 
 use cachebench_model::plan::Dimension;
+use cachebench_model::plan::Expectation;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::recording::records::Recording;
-use cachebench_model::recording::size_search::{SEARCHED, SIZES, TTL_OBSTACLE, TTLS};
-use cachebench_simulator::smallest::{has_refused_writes, is_met};
+use cachebench_model::recording::size_search::{
+    LONGEST, SEARCHED, SIZES, SOUGHT_TTL, TTL_OBSTACLE, TTLS,
+};
+use cachebench_simulator::search::{Bracket, Fit, narrow};
+use cachebench_simulator::smallest::{has_refused_writes, is_met, limits_memory, missed};
 
 /// The units of the TTLs, each with its first and its last number. A unit begins where its steps are at most 6%.
 const UNITS: [(&str, f64, f64); 4] = [
@@ -33,79 +39,142 @@ fn ttls() -> Vec<String> {
     UNITS.into_iter().flat_map(of_unit).collect()
 }
 
-/// Finds for each cache the shortest TTL that meets the expectations, and returns the recording of these TTLs and some others.
-/// `simulate` compares the TTLs that it gets in the setting `name`, and has the same caches for each.
+/// What one cache has done with one TTL.
+#[derive(Clone)]
+struct Outcome {
+    /// The texts of the objectives that it has missed.
+    missed: Vec<String>,
+    refuses: bool,
+}
+
+/// The TTLs that were simulated so far.
+struct Trials<S> {
+    ttls: Vec<String>,
+    simulate: S,
+    /// For the place of a TTL, the outcome of each cache.
+    known: BTreeMap<usize, Vec<Outcome>>,
+    /// Whether all objectives are about evictions or memory.
+    only_limits: bool,
+}
+
+impl<E, S: FnMut(Vec<String>) -> Result<Recording, E>> Trials<S> {
+    fn at(&mut self, place: usize) -> Result<Vec<Outcome>, E> {
+        if let Entry::Vacant(entry) = self.known.entry(place) {
+            let recording = (self.simulate)(vec![self.ttls[place].clone()])?;
+            self.only_limits = recording.first_plan().expect.iter().all(limits_keys);
+            let outcomes = recording.variants.iter().map(|variant| Outcome {
+                missed: missed(&recording, &variant.label)
+                    .map(str::to_owned)
+                    .collect(),
+                refuses: has_refused_writes(variant),
+            });
+            entry.insert(outcomes.collect());
+        }
+        Ok(self.known[&place].clone())
+    }
+}
+
+fn limits_keys(goal: &Expectation) -> bool {
+    limits_memory(goal)
+        || goal
+            .metrics()
+            .all(|metric| metric == AnyMetric::Run(RunMeasure::EvictedKeys))
+}
+
+/// Finds for each cache the shortest TTL that meets the expectations, or the longest if short ones meet them all. Returns the recording
+/// of these TTLs and some others. `simulate` compares the TTLs that it gets in the setting `name`, and has the same caches for each.
 ///
 /// # Errors
 ///
 /// The first error of `simulate`.
 pub fn search<E>(
     name: &str,
-    mut simulate: impl FnMut(Vec<String>) -> Result<Recording, E>,
+    simulate: impl FnMut(Vec<String>) -> Result<Recording, E>,
 ) -> Result<Recording, E> {
-    let ttls = ttls();
-    let mut known = BTreeMap::new();
-    // For each cache, whether it meets the expectations, and whether it refuses writes.
-    let mut outcomes = |place: usize| -> Result<Vec<(bool, bool)>, E> {
-        if let Entry::Vacant(entry) = known.entry(place) {
-            let recording = simulate(vec![ttls[place].clone()])?;
-            let variants = recording.variants.iter();
-            let each = variants.map(|variant| {
-                (
-                    is_met(&recording, &variant.label),
-                    has_refused_writes(variant),
-                )
-            });
-            entry.insert(each.collect::<Vec<_>>());
-        }
-        Ok(known[&place].clone())
+    let mut trials = Trials {
+        ttls: ttls(),
+        simulate,
+        known: BTreeMap::new(),
+        only_limits: false,
     };
-    let longest = ttls.len() - 1;
-    let mut found = Vec::new();
-    let mut has_refused = false;
-    for (cache, (is_met, refuses)) in outcomes(longest)?.into_iter().enumerate() {
-        has_refused |= refuses;
-        let mut open = if is_met || refuses {
-            0..longest
-        } else {
-            longest..longest
-        };
-        while !open.is_empty() {
-            let middle = open.start.midpoint(open.end);
-            // A longer TTL cannot help a cache that refuses writes, so the search turns back there too.
-            if outcomes(middle)?.get(cache) != Some(&(false, false)) {
-                open.end = middle;
-            } else {
-                open.start = middle + 1;
-            }
-        }
-        found.push(open.end);
+    let last = trials.ttls.len() - 1;
+    let [shortest, longest] = [trials.at(0)?, trials.at(last)?];
+    let has_refused = longest.iter().any(|outcome| outcome.refuses);
+    // Whether an objective needs a short TTL depends on the workload: the hit ratio of one key space can rise with a shorter TTL of another.
+    let mut need_short: BTreeSet<&String> = BTreeSet::new();
+    for (short, long) in shortest.iter().zip(&longest) {
+        need_short.extend(
+            long.missed
+                .iter()
+                .filter(|text| !short.missed.contains(text)),
+        );
     }
-    let (first, last) = (found.iter().min().copied(), found.iter().max().copied());
-    // If no TTL is enough, the table shows a usual one beside the longest.
-    let usual = ttls
+    let seeks_longest = trials.only_limits
+        || !need_short.is_empty() && shortest.iter().all(|outcome| outcome.missed.is_empty());
+    let ttl_of = |place: usize| if seeks_longest { last - place } else { place };
+    let fit = |outcome: &Outcome| match (outcome.refuses, &outcome.missed[..]) {
+        (false, []) => Fit::Met,
+        _ if seeks_longest => Fit::TooEarly,
+        (false, missed) if missed.iter().any(|text| !need_short.contains(text)) => Fit::TooEarly,
+        // A longer TTL cannot help a cache that refuses writes either.
+        _ => Fit::TooLate,
+    };
+    let mut brackets = vec![Bracket::new(last + 1, None); longest.len()];
+    for (bracket, outcome) in brackets.iter_mut().zip(trials.at(ttl_of(last))?) {
+        bracket.narrow(last, fit(&outcome));
+    }
+    narrow(&mut brackets, 2, |tried| {
+        let fits = tried.iter().map(|(cache, place)| {
+            Ok(trials
+                .at(ttl_of(*place))?
+                .get(*cache)
+                .map_or(Fit::TooLate, fit))
+        });
+        fits.collect()
+    })?;
+    let found = brackets
         .iter()
-        .position(|ttl| ttl == USUAL)
-        .filter(|_| first == Some(longest));
-    found.extend(usual.or(first.map(|first| first.saturating_sub(NEIGHBOUR))));
-    found.extend(last.map(|last| (last + NEIGHBOUR).min(longest)));
+        .map(|bracket| ttl_of(bracket.border().min(last)));
     let mut shown = Vec::new();
-    for place in found.iter().copied().chain(
-        first
-            .map(|first| first.saturating_sub(1))
-            .filter(|_| has_refused),
-    ) {
+    for place in with_neighbours(found.collect(), &trials.ttls, has_refused) {
         // A cache that refuses writes has no figures.
-        if !has_refused || outcomes(place)?.iter().any(|(_, refuses)| !refuses) {
-            shown.push(place);
+        if !has_refused || trials.at(place)?.iter().any(|outcome| !outcome.refuses) {
+            shown.push(trials.ttls[place].clone());
         }
     }
-    shown.sort_unstable();
-    shown.dedup();
-    shown.extend(shown.is_empty().then_some(0));
-    let mut recording = simulate(shown.iter().map(|place| ttls[*place].clone()).collect())?;
-    keep_shortest(&mut recording, name, has_refused);
+    if shown.is_empty() {
+        shown.push(trials.ttls[0].clone());
+    }
+    let mut recording = (trials.simulate)(shown)?;
+    let obstacle = match need_short.first() {
+        _ if seeks_longest => Some("Even the shortest one needs more memory.".to_owned()),
+        Some(text) if brackets.iter().all(|bracket| bracket.border() <= last) => Some(format!(
+            "`{text}` needs a shorter TTL than the rest of the goal, so the cache needs more memory."
+        )),
+        _ => obstacle(&recording, name, has_refused),
+    };
+    keep_found(&mut recording, name, seeks_longest, obstacle);
     Ok(recording)
+}
+
+/// Adds the places of the TTLs that the table shows beside those that were `found`, and sorts all.
+fn with_neighbours(mut found: Vec<usize>, ttls: &[String], has_refused: bool) -> Vec<usize> {
+    let longest = ttls.len() - 1;
+    let first = found.iter().min().copied().unwrap_or(0);
+    let last = found.iter().max().copied().unwrap_or(0);
+    if first == longest {
+        // If no TTL is enough, the table shows a usual one beside the longest.
+        found.extend(ttls.iter().position(|ttl| ttl == USUAL));
+    } else {
+        found.push(first.saturating_sub(NEIGHBOUR));
+    }
+    found.push((last + NEIGHBOUR).min(longest));
+    if has_refused {
+        found.push(first.saturating_sub(1));
+    }
+    found.sort_unstable();
+    found.dedup();
+    found
 }
 
 /// Says what keeps the caches of `recording` from their goal with any TTL in the setting `name`.
@@ -132,18 +201,26 @@ fn obstacle(recording: &Recording, name: &str, has_refused: bool) -> Option<Stri
     })
 }
 
-/// Once a TTL meets the expectations, it is no failure that shorter ones do not. Only the verdicts of the shortest for each cache stay.
-fn keep_shortest(recording: &mut Recording, name: &str, has_refused: bool) {
-    let mut shortest = BTreeMap::new();
+/// Once a TTL meets the expectations, it is no failure that others do not. Only the verdicts of the one that was sought stay for each
+/// cache. Without any, the `obstacle` is noted.
+fn keep_found(
+    recording: &mut Recording,
+    name: &str,
+    seeks_longest: bool,
+    obstacle: Option<String>,
+) {
+    let mut found = BTreeMap::new();
     for (index, variant) in recording.variants.iter().enumerate() {
         if is_met(recording, &variant.label) && !has_refused_writes(variant) {
             let cache = recording
                 .experiment
                 .label(index, |dimension| dimension.name != name);
-            shortest.entry(cache).or_insert(variant.label.clone());
+            if seeks_longest || !found.contains_key(&cache) {
+                found.insert(cache, variant.label.clone());
+            }
         }
     }
-    let is_chosen = |label: &String| shortest.values().any(|chosen| chosen == label);
+    let is_chosen = |label: &String| found.values().any(|chosen| chosen == label);
     let variants = recording
         .variants
         .iter()
@@ -151,11 +228,15 @@ fn keep_shortest(recording: &mut Recording, name: &str, has_refused: bool) {
     let refusing: Vec<_> = variants.map(|variant| &variant.label).collect();
     recording.expectations.retain_mut(|verdict| {
         verdict.held &= !refusing.contains(&&verdict.variant);
-        shortest.is_empty() || is_chosen(&verdict.variant)
+        found.is_empty() || is_chosen(&verdict.variant)
     });
-    let obstacle = obstacle(recording, name, has_refused).filter(|_| shortest.is_empty());
     let noted = &mut recording.server.configuration;
-    noted.extend(obstacle.map(|text| (TTL_OBSTACLE.to_owned(), text)));
+    if found.is_empty() {
+        noted.extend(obstacle.map(|text| (TTL_OBSTACLE.to_owned(), text)));
+    }
+    if seeks_longest {
+        noted.insert(SOUGHT_TTL.to_owned(), LONGEST.to_owned());
+    }
     noted.extend(
         [(SIZES, SEARCHED), (TTLS, name)].map(|(key, value)| (key.to_owned(), value.to_owned())),
     );
@@ -168,11 +249,11 @@ mod tests {
     use cachebench_simulator::{SimulateError, loads, variants};
 
     /// Searches for 100,000 equally popular keys with 1,000 reads per second, and returns the variants whose verdicts hold.
-    fn found(settings: &str, limit: &str) -> Vec<String> {
+    fn found(settings: &str, goals: &str) -> Vec<String> {
         let recording = search("ttl", |ttls| {
             let yaml = format!(
                 "keys: {{ item: {{ count: 100k, rate: 1k/s, distribution: uniform }} }}\n{settings}\nphases: [ traffic: {{ name: day, for: 1m }} ]\n\
-                 compare: {{ ttl: [{}] }}\nexpect: [ day.misses_per_second <= {limit} ]",
+                 compare: {{ ttl: [{}] }}\nexpect: [ {goals} ]",
                 ttls.join(", ")
             );
             loads::for_each(
@@ -196,12 +277,35 @@ mod tests {
     /// The misses are `rate / (1 + TTL * rate / keys)`.
     #[test]
     fn the_shortest_ttl_is_that_of_the_formula() {
-        assert_eq!(found("", "100/s"), ["ttl 15m"]);
-        assert_eq!(found("", "800/s"), ["ttl 25s"]);
+        assert_eq!(found("", "day.misses_per_second <= 100/s"), ["ttl 15m"]);
+        assert_eq!(found("", "day.misses_per_second <= 800/s"), ["ttl 25s"]);
+    }
+
+    /// With a TTL of 25 s, a fifth of the keys is stored. Up to a tenth more have expired, and were not found yet.
+    #[test]
+    fn a_limit_gives_the_longest_ttl_and_both_kinds_of_goals_the_shortest() {
+        let cache = "capacity: { keys: 20k }";
+        let longest = found(cache, "server.evicted_keys == 0");
+        let seconds: f64 = longest[0]
+            .trim_start_matches("ttl ")
+            .trim_end_matches('s')
+            .parse()
+            .unwrap();
+        assert!((21.0..=25.0).contains(&seconds), "{longest:?}");
+        assert_eq!(
+            found(
+                cache,
+                "server.evicted_keys == 0, day.misses_per_second <= 870/s"
+            ),
+            ["ttl 15s"]
+        );
     }
 
     #[test]
     fn no_ttl_is_found_if_the_cache_refuses_writes_first() {
-        assert_eq!(found("capacity: 4mb", "100/s"), [""; 0]);
+        assert_eq!(
+            found("capacity: 4mb", "day.misses_per_second <= 100/s"),
+            [""; 0]
+        );
     }
 }

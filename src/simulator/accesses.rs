@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use super::driver::read_all;
 use super::error::SimulateError;
 use super::executor::{Executor, Unlimited};
 use super::key_sampling::KeySampling;
@@ -83,7 +84,7 @@ pub(crate) fn for_each_chunk(
     let mut requests = PlanRequests::new(plan, traces, sizes);
     requests.classify(classes);
     requests.refills = None;
-    read_all(&mut requests, accept)
+    read_all(&mut requests, &mut Vec::new(), |chunk| accept(chunk))
 }
 
 /// Executes `plan` without a memory limit, and calls `accept` with chunks of what that does to whole keys.
@@ -102,43 +103,20 @@ fn execute_all(
     );
     // They are no traffic.
     reader.has_initial_keys = false;
-    while reader.next_turn()?.is_some() {
-        while reader.read(&mut steps)? {
-            executor.run(&mut cache, &steps);
-            if let Some(classes) = classes {
-                for request in cache
-                    .requests
-                    .iter_mut()
-                    .filter(|one| one.kind != Kind::Expire)
-                {
-                    request.class = classes(steps.keys.name(request.key));
-                }
+    read_all(&mut reader, &mut steps, |steps| {
+        executor.run(&mut cache, steps);
+        if let Some(classes) = classes {
+            for request in cache
+                .requests
+                .iter_mut()
+                .filter(|one| one.kind != Kind::Expire)
+            {
+                request.class = classes(steps.keys.name(request.key));
             }
-            accept(&cache.requests);
-            cache.requests.clear();
         }
-    }
-    Ok(())
-}
-
-/// Calls `accept` for all requests of a plan, in chunks.
-pub(super) fn read_all(
-    requests: &mut PlanRequests<'_>,
-    accept: &mut dyn FnMut(&[Request]),
-) -> Result<(), SimulateError> {
-    let mut chunk = Vec::new();
-    while requests
-        .next_turn()
-        .map_err(SimulateError::Trace)?
-        .is_some()
-    {
-        requests.read(&mut chunk)?;
-        while !chunk.is_empty() {
-            accept(&chunk);
-            requests.read(&mut chunk)?;
-        }
-    }
-    Ok(())
+        accept(&cache.requests);
+        cache.requests.clear();
+    })
 }
 
 /// Returns the number of different keys in the sample that `plan` requests. This reads its traces once. All keys that the plan can
@@ -151,7 +129,7 @@ pub(super) fn count_sampled_keys(
     let mut requests = PlanRequests::new(plan, traces, ValueSizes::new(plan, None, false));
     requests.sampling = sampling;
     requests.expiry = None;
-    read_all(&mut requests, &mut |_| ())?;
+    read_all(&mut requests, &mut Vec::new(), |_| ())?;
     Ok(requests.keys())
 }
 

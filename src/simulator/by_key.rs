@@ -10,6 +10,11 @@ impl<T: Copy + Default + PartialEq> ByKey<T> {
         self.0.get(key as usize).copied().unwrap_or_default()
     }
 
+    /// All keys from this number on have the default value.
+    pub(super) fn len(&self) -> u32 {
+        self.0.len() as u32
+    }
+
     /// Returns the previous value.
     #[inline]
     pub(super) fn set(&mut self, key: u32, value: T) -> T {

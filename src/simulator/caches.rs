@@ -1,31 +1,24 @@
-//! All caches of a simulation, which process the same requests on several threads.
+//! Creates the caches of a pass, and collects their counts.
 
-use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
-use std::sync::Mutex;
-use std::thread::{self, available_parallelism};
 
 use super::cache::SimulatedCache;
+use super::driver::Turn;
 use super::executor::Holder;
-use super::key_sampling::KeySampling;
 use super::late_writes;
-use super::lazy_freeing::LazyFreeing;
 use super::lru_curve::LruCurve;
 use super::memcached::{Slabs, header_bytes};
 use super::optimal::OptimalCaches;
-use super::plan_requests::{self, PlanRequests};
+use super::passes::{Pass, Passes};
+use super::plan_requests;
 use super::request::Request;
 use super::scaled_plan::key_share;
 use super::timelines::Timelines;
-use super::value_sizes::ValueSizes;
+use super::topology::{self, Topology};
 use super::variants::expire_cycle;
-use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
-use cachebench_model::plan::{Load, Operation, Plan, Space, TraceFormat};
+use super::{CacheSetting, CacheSize, Counts, Policy, Processed};
+use cachebench_model::plan::{Load, Operation, Plan, TraceFormat};
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_support::threads::locked;
-use cachebench_traces::Traces;
-use cachebench_traces::key_pattern::matching::classifier;
-use cachebench_traces::trace::TraceError;
 use cachebench_traffic::fates::{KeyFates, Sight};
 
 /// Minimum number of LRU caches for which it is faster to compute the misses of all sizes together than to simulate
@@ -60,21 +53,26 @@ impl Simulated {
     }
 }
 
-/// Creates the `members` of a pass. Caches that share computations are combined. The reads of each of the key `spaces` are
-/// counted separately. `executes` tells whether the caches execute commands, and `has_ttls` whether keys are known to expire.
-pub(super) fn caches(
-    experiment: &Experiment,
-    (settings, members): (&[CacheSetting], &[usize]),
-    (spaces, patterns): (&[Space], &[String]),
-    (executes, has_ttls): (bool, bool),
-    sampling: KeySampling,
-) -> Vec<Simulated> {
+/// Creates the caches of a pass. Those that share computations are combined. `has_ttls` tells whether keys are known to expire.
+pub(super) fn caches(pass: &Pass<'_>, has_ttls: bool) -> Vec<Simulated> {
+    let Passes {
+        experiment,
+        settings,
+        spaces,
+        patterns,
+        sampling,
+        repetition,
+        ..
+    } = *pass.passes;
+    let executes = pass.executes;
     let plan = experiment.first();
     let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
-    for &index in members {
+    for &index in &pass.members {
         let setting = settings[index];
         match (setting.policy, setting.size) {
-            (Policy::LRU, CacheSize::Keys(keys)) if !plan.is_on_memcached() => {
+            (Policy::LRU, CacheSize::Keys(keys))
+                if !plan.is_on_memcached() && !topology::is_needed(experiment.plan(index)) =>
+            {
                 lru.push((index, keys))
             }
             (Policy::Eviction(_) | Policy::Script(_), _) => all.push(index),
@@ -106,7 +104,7 @@ pub(super) fn caches(
     }
     caches.extend(all.into_iter().filter_map(|index| {
         let share = sampling.share * key_share(plan);
-        let cache = of_variant(experiment.plan(index), settings[index], share)?;
+        let cache = of_variant(experiment.plan(index), settings[index], share, repetition)?;
         let mut cache = cache.with_spaces(spaces);
         if executes {
             cache = cache.executing(plan.loads().all(is_table_with_sizes));
@@ -130,68 +128,44 @@ fn is_table_with_sizes(load: &Load) -> bool {
     trace.is_some_and(|trace| trace.format != TraceFormat::Monitor && !trace.lacks_sizes())
 }
 
-pub(super) fn of_variant(plan: &Plan, setting: CacheSetting, share: f64) -> Option<SimulatedCache> {
-    let cache = SimulatedCache::of(setting, plan.seed)?
-        .with_slabs(Slabs::of(plan, setting, share))
-        .with_headers(header_bytes(plan, setting.size))
-        .with_expire_cycle(expire_cycle(plan, setting, share));
-    Some(cache)
+fn of_variant(
+    plan: &Plan,
+    setting: CacheSetting,
+    share: f64,
+    repetition: u64,
+) -> Option<SimulatedCache> {
+    let seed = plan.seed.wrapping_add(repetition << 32);
+    if !topology::is_needed(plan) {
+        return of_masters(plan, setting, share, seed, None);
+    }
+    let size = setting.size.divided(plan.masters());
+    of_masters(
+        plan,
+        CacheSetting { size, ..setting },
+        share,
+        seed,
+        Some(Topology::of(plan)),
+    )
 }
 
-/// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches. Returns `None` at the first TTL if LRU caches are
-/// computed together, because each of them needs deadlines of its own.
-pub(super) fn run(
+/// Creates the masters of `topology`, or a single one. Each has this `setting`, and gets this `share` of its keys.
+pub(super) fn of_masters(
     plan: &Plan,
-    experiment: &Experiment,
-    (traces, patterns): (&Traces, &[String]),
-    (caches, settings): (&mut [Simulated], usize),
-    sizes: ValueSizes,
-    sampling: KeySampling,
-    progress: OnProgress<'_>,
-) -> Result<Option<Processed>, SimulateError> {
-    let pattern = classifier(patterns);
-    let mut requests = PlanRequests::new(plan, traces, sizes);
-    requests.classify((patterns.len() > 1).then_some(&pattern));
-    requests.sampling = sampling;
-    if !caches
-        .iter()
-        .any(|one| matches!(one, Simulated::Optimal(..)))
-    {
-        requests.expiry = None;
-    }
-    let mut turns = Vec::new();
-    let reserved: Vec<_> = bytes_for_commands(plan, requests.sizes.server)
-        .map(|bytes| sampling.share_of(bytes))
-        .collect();
-    while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
-        for cache in caches.iter_mut() {
-            match cache {
-                Simulated::One(_, cache) => {
-                    cache.enter(phase, requests.turns.began_ms());
-                    cache.reserve(reserved[phase]);
-                }
-                Simulated::Lru(_, curve) => curve.enter(phase, requests.turns.began_ms()),
-                Simulated::Optimal(..) => {}
-            }
-        }
-        run_turn(&mut requests, caches, progress)?;
-        if must_part(&requests, caches) {
-            return Ok(None);
-        }
-        turns.push(Turn {
-            phase,
-            counts: end_turn(caches, settings, phase),
-            sampling: requests.sampling,
-        });
-    }
-    Ok(Some(Processed {
-        warnings: lazy_freeing(experiment, &requests, caches),
-        turns,
-        end_ms: requests.turns.end_ms(),
-        keys: requests.keys(),
-        sizes: requests.sizes,
-        coverage: Vec::new(),
-    }))
+    setting: CacheSetting,
+    share: f64,
+    seed: u64,
+    topology: Option<Topology>,
+) -> Option<SimulatedCache> {
+    let cache = match topology {
+        Some(topology) => SimulatedCache::of_topology(setting, seed, topology)?,
+        None => SimulatedCache::of(setting, seed)?,
+    };
+    Some(
+        cache
+            .with_slabs(|| Slabs::of(plan, setting, share))
+            .with_headers(header_bytes(plan, setting.size))
+            .with_expire_cycle(expire_cycle(plan, setting, share)),
+    )
 }
 
 /// For each phase, the memory of a server's statistics of the commands up to it.
@@ -213,30 +187,6 @@ pub(super) fn bytes_for_commands(
     })
 }
 
-fn lazy_freeing(
-    experiment: &Experiment,
-    requests: &PlanRequests<'_>,
-    caches: &[Simulated],
-) -> Vec<String> {
-    let warning = |cache: &Simulated| match cache {
-        Simulated::One(index, cache) if cache.counts().evicted > 0 => {
-            let directives = &experiment.plan(*index).directives;
-            let mut freeing = LazyFreeing::of(requests.sizes.server, directives);
-            requests
-                .effects
-                .created()
-                .for_each(|key| freeing.note_eviction(|| Some(key)));
-            freeing.warning().map(str::to_owned)
-        }
-        _ => None,
-    };
-    caches.iter().find_map(warning).into_iter().collect()
-}
-
-fn must_part(requests: &PlanRequests<'_>, caches: &[Simulated]) -> bool {
-    requests.has_ttl && caches.iter().any(|one| matches!(one, Simulated::Lru(..)))
-}
-
 /// Lets keys expire during the pauses after the last request.
 pub(super) fn wait_for_end(caches: &mut [Simulated], processed: &mut Processed) {
     for cache in caches {
@@ -251,40 +201,6 @@ pub(super) fn wait_for_end(caches: &mut [Simulated], processed: &mut Processed) 
             };
         }
     }
-}
-
-/// Runs all requests of a turn. Each thread takes the next cache that has not processed the current requests yet.
-fn run_turn(
-    requests: &mut PlanRequests<'_>,
-    caches: &mut [Simulated],
-    progress: OnProgress<'_>,
-) -> Result<(), TraceError> {
-    let workers = available_parallelism()
-        .map_or(1, |cores| cores.get() - 1)
-        .min(caches.len());
-    let (mut current, mut next) = (Vec::new(), Vec::new());
-    requests.read(&mut current)?;
-    while !current.is_empty() && !must_part(requests, caches) {
-        let queue = Mutex::new(caches.iter_mut());
-        let run = || {
-            loop {
-                let cache = locked(&queue).next();
-                let Some(cache) = cache else { break };
-                cache.run(&current);
-            }
-        };
-        thread::scope(|scope| {
-            (0..workers).for_each(|_| drop(scope.spawn(run)));
-            let read = requests.read(&mut next);
-            run();
-            read
-        })?;
-        std::mem::swap(&mut current, &mut next);
-        if let Some(share) = requests.turns.share_done() {
-            progress(share);
-        }
-    }
-    Ok(())
 }
 
 /// Ends a turn of a phase, and returns the counts of all caches in the order of their settings. Those of optimal caches are only known after

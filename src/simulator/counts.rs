@@ -19,6 +19,9 @@ pub(super) struct Counts {
     pub(super) writes: u64,
     /// Number of writes for which the cache had no room, including those that follow a miss.
     pub(super) rejected: u64,
+    /// Number of requests whose master was down, and the reads among them.
+    pub(super) failed: u64,
+    pub(super) failed_reads: u64,
     pub(super) evicted: u64,
     pub(super) expired: u64,
     /// Number of keys in the cache.

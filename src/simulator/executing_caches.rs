@@ -1,23 +1,19 @@
 //! Runs a plan in caches that execute its commands. A server cannot move between threads, so each thread keeps its caches.
 
-use cachebench_model::plan::Experiment;
 use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{PoisonError, RwLock};
+use std::sync::{PoisonError, RwLock, RwLockWriteGuard};
 use std::thread::{self, available_parallelism};
 
 use super::caches::{Simulated, end_turn};
+use super::driver::{Caches, Source as _, Turn, TurnStart, drive};
 use super::executor::{Executor, Unlimited};
-use super::key_sampling::KeySampling;
+use super::passes::Pass;
 use super::plan_steps::PlanSteps;
 use super::steps::Steps;
-use super::value_sizes::ValueSizes;
-use super::{Counts, OnProgress, Processed, SimulateError, Turn};
+use super::{Counts, OnProgress, Processed, SimulateError};
 use cachebench_model::host;
-use cachebench_model::plan::Plan;
-use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::words;
-use cachebench_traces::Traces;
 use cachebench_traces::key_pattern::matching::classifier;
 
 const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to \
@@ -26,8 +22,7 @@ const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and
 /// What a thread is to do next.
 #[derive(Clone, Copy)]
 enum Task {
-    /// Runs steps of the phase with this index, which started at this time in milliseconds.
-    RunSteps(usize, u64),
+    RunSteps(TurnStart),
     /// Ends a turn of the phase with this index.
     EndTurn(usize),
 }
@@ -42,65 +37,84 @@ struct Done {
     warnings: BTreeSet<&'static str>,
 }
 
-/// Runs all phases of `plan`. There are `settings` settings of caches.
+/// The threads that have the caches.
+struct Workers<'a> {
+    channels: Vec<(Sender<Task>, Receiver<Done>)>,
+    steps: &'a RwLock<Steps>,
+    machine_bytes: u64,
+    warnings: BTreeSet<&'static str>,
+}
+
+impl Workers<'_> {
+    fn steps(&self) -> RwLockWriteGuard<'_, Steps> {
+        self.steps.write().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<'p> Caches<PlanSteps<'p>> for Workers<'_> {
+    fn process(
+        &mut self,
+        reader: &mut PlanSteps<'p>,
+        turn: TurnStart,
+    ) -> Result<bool, SimulateError> {
+        if !reader.read(&mut self.steps())? {
+            return Ok(false);
+        }
+        let done = ask(&self.channels, Task::RunSteps(turn));
+        check(&done, self.machine_bytes)?;
+        self.warnings = done.warnings;
+        Ok(true)
+    }
+
+    fn end_turn(&mut self, _: &PlanSteps<'p>, phase: usize) -> Turn {
+        let counts = ask(&self.channels, Task::EndTurn(phase)).counts;
+        Turn {
+            phase,
+            counts,
+            sampling: self.steps().sampling,
+        }
+    }
+}
+
+/// Runs all phases of a pass.
 pub(super) fn run(
-    plan: &Plan,
-    experiment: &Experiment,
-    (traces, patterns): (&Traces, &[String]),
-    (caches, settings): (&mut [Simulated], usize),
-    sizes: ValueSizes,
-    sampling: KeySampling,
+    pass: &Pass<'_>,
+    caches: &mut [Simulated],
     progress: OnProgress<'_>,
-) -> Result<Processed, SimulateError> {
-    let steps = RwLock::new(PlanSteps::chunk(plan, traces, sampling)?);
-    let write = || steps.write().unwrap_or_else(PoisonError::into_inner);
-    let server = sizes.server;
-    let mut reader = PlanSteps::new(plan, traces, sizes);
+) -> Result<Option<Processed>, SimulateError> {
+    let passes = pass.passes;
+    let steps = &RwLock::new(PlanSteps::chunk(
+        &pass.plan,
+        passes.traces,
+        passes.sampling,
+    )?);
+    let mut reader = PlanSteps::new(&pass.plan, passes.traces, pass.sizes());
+    reader.repetition = passes.repetition;
     let threads = available_parallelism().map_or(1, usize::from);
     let each = caches.len().div_ceil(threads).max(1);
-    let (mut turns, mut warnings) = (Vec::new(), BTreeSet::new());
-    let memory_bytes = host::machine().memory_bytes;
     thread::scope(|scope| {
-        let workers = caches.chunks_mut(each).map(|caches| {
-            let ((order, tasks), (done, results)) = (channel(), channel());
-            let steps = &steps;
-            scope.spawn(move || {
-                work(
-                    (experiment, patterns),
-                    server,
-                    (caches, settings),
-                    steps,
-                    (&tasks, &done),
-                )
-            });
+        let channels = caches.chunks_mut(each).map(|caches| {
+            let (order, tasks) = channel();
+            let (done, results) = channel();
+            scope.spawn(move || work(pass, caches, steps, &tasks, &done));
             (order, results)
         });
-        let workers: Vec<_> = workers.collect();
-        while let Some(phase) = reader.next_turn()? {
-            while reader.read(&mut write())? {
-                let done = ask(&workers, Task::RunSteps(phase, reader.turns.began_ms()));
-                warnings.clone_from(&done.warnings);
-                check(&done, memory_bytes)?;
-                if let Some(share) = reader.turns.share_done() {
-                    progress(share);
-                }
-            }
-            turns.push(Turn {
-                phase,
-                counts: ask(&workers, Task::EndTurn(phase)).counts,
-                sampling: write().sampling,
-            });
-        }
-        Ok::<_, SimulateError>(())
-    })?;
-    let keys = write().sampled_keys();
-    Ok(Processed {
-        turns,
-        keys,
-        end_ms: reader.turns.end_ms(),
-        sizes: reader.defaults.sizes,
-        coverage: reader.coverage,
-        warnings: warnings.into_iter().map(str::to_owned).collect(),
+        let mut workers = Workers {
+            channels: channels.collect(),
+            steps,
+            machine_bytes: host::machine().memory_bytes,
+            warnings: BTreeSet::new(),
+        };
+        let turns = drive(&mut reader, &mut workers, progress)?;
+        let keys = workers.steps().sampled_keys();
+        Ok(turns.map(|turns| Processed {
+            turns,
+            keys,
+            end_ms: reader.turns.end_ms(),
+            sizes: reader.defaults.sizes,
+            coverage: reader.coverage,
+            warnings: workers.warnings.into_iter().map(str::to_owned).collect(),
+        }))
     })
 }
 
@@ -145,12 +159,14 @@ fn check(done: &Done, memory_bytes: u64) -> Result<(), SimulateError> {
 }
 
 fn work(
-    (experiment, patterns): (&Experiment, &[String]),
-    server: Option<ServerMemory>,
-    (caches, settings): (&mut [Simulated], usize),
+    pass: &Pass<'_>,
+    caches: &mut [Simulated],
     steps: &RwLock<Steps>,
-    (tasks, done): (&Receiver<Task>, &Sender<Done>),
+    tasks: &Receiver<Task>,
+    done: &Sender<Done>,
 ) {
+    let experiment = pass.passes.experiment;
+    let server = pass.server;
     let executor = |cache: &Simulated| {
         let plan = match cache {
             Simulated::One(index, _) => experiment.plan(*index),
@@ -158,7 +174,7 @@ fn work(
         };
         Executor::new(server, &plan.directives)
     };
-    let pattern = classifier(patterns);
+    let pattern = classifier(pass.passes.patterns);
     let mut executors: Vec<_> = caches.iter().map(executor).collect();
     // All optimal caches are computed together, so one thread has at most one entry for them.
     let mut unlimited = Unlimited::default();
@@ -166,7 +182,7 @@ fn work(
         let mut result = Done::default();
         match task {
             Task::EndTurn(phase) => {
-                result.counts = end_turn(caches, settings, phase);
+                result.counts = end_turn(caches, pass.passes.settings.len(), phase);
                 for (cache, executor) in caches.iter().zip(&executors) {
                     let Some(log) = executor.of_logs.get(phase) else {
                         continue;
@@ -182,7 +198,7 @@ fn work(
                     }
                 }
             }
-            Task::RunSteps(phase, began_ms) => {
+            Task::RunSteps(TurnStart { phase, began_ms }) => {
                 let steps = steps.read().unwrap_or_else(PoisonError::into_inner);
                 let histograms = server.map_or(0, |server| {
                     server.bytes_for_commands(steps.commands.len() as u64)

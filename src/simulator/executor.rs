@@ -26,8 +26,13 @@ pub(super) trait Holder {
     /// Does something with the key of `request`, at its time.
     fn apply(&mut self, request: &Request, change: Change);
 
-    /// Evicts keys before a command whose arguments take this memory. Returns whether the cache is still above its size.
-    fn lacks_memory(&mut self, _argument_bytes: u32) -> bool {
+    /// Counts `request` as failed if the master of its key is down, and returns whether it is.
+    fn fails(&mut self, _request: &Request) -> bool {
+        false
+    }
+
+    /// Evicts keys before a command for `key` whose arguments take this memory. Returns whether its master is still above its size.
+    fn lacks_memory(&mut self, _key: u32, _argument_bytes: u32) -> bool {
         false
     }
 
@@ -181,6 +186,8 @@ impl Executor {
     #[inline]
     fn advance_to(&mut self, holder: &mut impl Holder, at_ms: u64, steps: &Steps) {
         holder.advance_to(at_ms);
+        // An event may have emptied a master.
+        self.remove_evicted(holder, steps);
         self.store.advance_to(at_ms, &steps.keys);
         if !self.store.events.is_empty() {
             self.pass_on_events(holder, (at_ms, 0), Role::UNCOUNTED, steps);
@@ -191,6 +198,9 @@ impl Executor {
     fn string(&mut self, holder: &mut impl Holder, request: &Request, length: u32, steps: &Steps) {
         let key = request.key;
         let is_sampled = steps.is_sampled(key);
+        if is_sampled && holder.fails(request) {
+            return self.outcomes.push(Outcome::Failed);
+        }
         if is_sampled
             && request.kind.needs_memory()
             && self.refuses(holder, request, Writes::Counted, steps)
@@ -251,7 +261,7 @@ impl Executor {
         writes: Writes,
         steps: &Steps,
     ) -> bool {
-        let is_refused = holder.lacks_memory(request.bytes);
+        let is_refused = holder.lacks_memory(request.key, request.bytes);
         if is_refused {
             holder.apply(request, Change::Refuse(writes));
             self.outcomes.push(Outcome::Failed);
@@ -267,6 +277,17 @@ impl Executor {
         let sampled = named.iter().filter(|key| steps.is_sampled(**key));
         let sampled = sampled.map(|key| Request::new((step.at_ms, step.batch), *key, Kind::Write));
         let first = sampled.clone().next();
+        let kind = if step.role.reads == Reads::None {
+            Kind::Write
+        } else {
+            Kind::Read
+        };
+        if sampled
+            .clone()
+            .any(|request| holder.fails(&Request { kind, ..request }))
+        {
+            return false;
+        }
         let arguments = steps.words.command(step.words.clone());
         let bytes = self.server.map_or(0, |server| {
             arguments
@@ -274,8 +295,9 @@ impl Executor {
                 .map(|one| server.string_bytes(one.len() as u64) + ARGUMENT_BYTES)
                 .sum::<u64>()
         });
-        let is_full =
-            first.is_some() && holder.lacks_memory(u32::try_from(bytes).unwrap_or(u32::MAX));
+        let is_full = first.is_some_and(|first| {
+            holder.lacks_memory(first.key, u32::try_from(bytes).unwrap_or(u32::MAX))
+        });
         let is_executed = !(is_full && step.command.needs_memory());
         if is_executed {
             let kind = match step.command.name() {

@@ -66,6 +66,7 @@ mod tests {
             class: 0,
             batch: 0,
             accesses: crate::request::Accesses::ONE_COMMAND,
+            slot: 0,
         }
     }
 

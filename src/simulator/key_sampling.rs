@@ -84,8 +84,11 @@ impl KeySampling {
         }
         let scaled = |count: u64| (count as f64 / self.share).round() as u64;
         let misses = scaled(counts.misses).min(self.reads);
+        let failed_reads = scaled(counts.failed_reads).min(self.reads - misses);
         Counts {
-            hits: self.reads - misses,
+            hits: self.reads - misses - failed_reads,
+            failed: scaled(counts.failed),
+            failed_reads,
             misses,
             // A few popular keys decide the bytes of all reads, and a sample has too many or too few of them.
             read_bytes: 0,

@@ -15,6 +15,7 @@ mod command_shape;
 mod command_uses;
 mod contents;
 mod counts;
+mod driver;
 mod error;
 mod executing_caches;
 mod executor;
@@ -44,9 +45,11 @@ mod reading;
 mod recorded_steps;
 mod refills;
 mod request;
+mod request_caches;
 pub mod scaled_model;
 pub mod scaled_plan;
 mod script;
+pub mod search;
 mod segmented_lru;
 mod server_policy;
 mod setting;
@@ -57,6 +60,7 @@ mod tables;
 mod timelines;
 mod timing;
 mod to_recording;
+mod topology;
 mod trace_keys;
 mod turns;
 mod unmodelled;
@@ -86,6 +90,7 @@ use cachebench_traces::check_traces;
 use cachebench_traces::key_pattern::followed::followed_patterns;
 use cachebench_traces::trace::replayed::Coverage;
 use counts::Counts;
+use driver::Turn;
 use error::KEYS_MAX;
 use key_forms::KeyForms;
 use key_sampling::KeySampling;
@@ -108,15 +113,6 @@ struct Processed {
     /// What was done with the records of logs, by the index of their phase.
     coverage: Vec<(usize, Coverage)>,
     warnings: Vec<String>,
-}
-
-/// The state at the end of a turn of a phase.
-struct Turn {
-    phase: usize,
-    /// The counts of each cache.
-    counts: Vec<Counts>,
-    /// It has the number of requests for all keys.
-    sampling: KeySampling,
 }
 
 /// Runs the variants of one load, each in a simulated cache. `settings` are the caches in the order of the variants. `share` is
@@ -151,7 +147,7 @@ pub fn with_progress(
         full.plans_mut().for_each(prepare_for_scaling);
         let mut scaled = full.clone();
         for plan in scaled.plans_mut() {
-            *plan = scaled_plan::down(plan, share);
+            *plan = scaled_plan::down(plan, share, bytes_of(settings).0);
         }
         run([&full, &scaled], traces, settings, share, progress)?
     };
@@ -183,7 +179,7 @@ fn run(
     let spaces = has_spaces.then_some(&plan.keys.spaces[..]);
     let rates = full.plans().map(|plan| closed_loop_rate(plan) * scale);
     let rates: Vec<_> = rates.collect();
-    let passes = Passes {
+    let mut passes = Passes {
         experiment,
         traces,
         settings: &miniatures,
@@ -191,24 +187,35 @@ fn run(
         spaces: spaces.unwrap_or_default(),
         patterns: &followed_patterns(plan, traces),
         sampling,
+        repetition: 0,
     };
+    let repeat = plan.repeat.max(1);
     let Results {
         mut caches,
         phases,
         processed,
-    } = passes.run(progress)?;
+    } = passes.run(&|share| progress(share / f64::from(repeat)))?;
     if processed.sizes.are_missing() {
         return Err(SimulateError::NoSizes);
     }
-    let mut recording = to_recording::recording(
-        [full, experiment],
+    let simulated = to_recording::Simulation {
+        full,
+        experiment,
         traces,
         settings,
-        sampling.share,
-        &phases,
-        &mut caches,
-        &look,
-    );
+        share: sampling.share,
+    };
+    let mut repetitions = vec![simulated.repetitions(&phases, &mut caches)];
+    for number in 1..repeat {
+        passes.repetition = number.into();
+        let mut results =
+            passes.run(&|share| progress((f64::from(number) + share) / f64::from(repeat)))?;
+        repetitions.push(simulated.repetitions(&results.phases, &mut results.caches));
+    }
+    let mut recording = simulated.recording(repetitions, &phases, &look);
+    recording
+        .warnings
+        .extend(unmodelled::missed_events(&caches));
     recording.warn(processed.sizes.warning());
     recording.warn(processed.warnings);
     recording.warn(unmodelled::warnings(experiment, settings, &phases, &caches));
@@ -265,6 +272,8 @@ fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
                 sum.missing_fields += after.missing_fields - before.missing_fields;
                 sum.writes += after.writes - before.writes;
                 sum.rejected += after.rejected - before.rejected;
+                sum.failed += after.failed - before.failed;
+                sum.failed_reads += after.failed_reads - before.failed_reads;
                 sum.refills = after.refills;
                 sum.open = after.open;
             }
@@ -294,6 +303,15 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     {
         return Err(SimulateError::BeladyInBytes);
     }
+    if !plan.events.is_empty()
+        && settings
+            .iter()
+            .any(|setting| setting.policy == Policy::Belady)
+    {
+        let text = "the policy belady cannot follow `events`; leave it out, or remove them with --set events=";
+        return Err(SimulateError::Directive(text.to_owned()));
+    }
+    topology::check(plan)?;
     if plan.application.is_some() {
         return Err(SimulateError::Application);
     }
@@ -337,7 +355,7 @@ fn empty_bytes(plan: &Plan, server: ServerMemory) -> u64 {
 /// Like [`empty_bytes`], after the last phase. A server keeps statistics of each command that it has seen.
 pub fn final_empty_bytes(plan: &Plan, server: ServerMemory) -> u64 {
     let statistics = caches::bytes_for_commands(plan, Some(server)).last();
-    empty_bytes(plan, server) + statistics.unwrap_or(0)
+    empty_bytes(plan, server) + plan.masters() * statistics.unwrap_or(0)
 }
 
 /// The memory that the masters of `plan` need because they are a cluster or have replicas. Writes fill the replication backlog, and

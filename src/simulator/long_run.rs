@@ -5,6 +5,7 @@ use std::thread;
 
 use super::accesses::Classify;
 use super::cache::SimulatedCache;
+use super::driver::Source as _;
 use super::executor::{Change, Executor, Holder};
 use super::key_sampling::KeySampling;
 use super::plan_requests::PlanRequests;
@@ -50,7 +51,7 @@ impl LongRun<'_> {
         let mut plan = self.plan.clone();
         let mut sampling = KeySampling::new(self.share);
         if self.share < 1.0 && scaled_plan::applies(&plan) {
-            plan = scaled_plan::down(&plan, self.share);
+            plan = scaled_plan::down(&plan, self.share, Some(self.server));
             plan.nominal_rate = Some(closed_loop_rate(self.plan) * self.share);
             sampling = KeySampling::new(1.0);
         }
@@ -84,7 +85,11 @@ impl LongRun<'_> {
         let cache = SimulatedCache::new(eviction, size, &setting.parameters, self.plan.seed);
         Some(Measured {
             cache: cache
-                .with_expire_cycle(expire_cycle(self.plan, setting, self.share))
+                .with_expire_cycle(expire_cycle(
+                    self.plan,
+                    setting,
+                    self.share * self.plan.masters() as f64,
+                ))
                 .executing(false),
             pattern_of: Vec::new(),
             counted: vec![SimulatedPattern::default(); 1 << u8::BITS],
@@ -121,10 +126,10 @@ impl LongRun<'_> {
         thread::scope(|scope| {
             let (sender, chunks) = mpsc::sync_channel(CHUNKS_AHEAD);
             scope.spawn(|| process(caches, chunks));
-            while let Some(phase) = requests.next_turn().ok()? {
+            while let Some(turn) = requests.next_turn().ok()? {
                 let mut chunk = Vec::new();
                 while requests.read(&mut chunk).is_ok() && !chunk.is_empty() {
-                    let halfway_ms = self.halfway_ms(phase, requests.turns.began_ms());
+                    let halfway_ms = self.halfway_ms(turn.phase, turn.began_ms);
                     sender.send((halfway_ms, std::mem::take(&mut chunk))).ok()?;
                 }
             }
@@ -142,7 +147,7 @@ impl LongRun<'_> {
             .iter()
             .map(|_| Executor::new(Some(self.server), &self.plan.directives))
             .collect();
-        while let Some(phase) = reader.next_turn().ok()? {
+        while let Some(turn) = reader.next_turn().ok()? {
             while reader.read(&mut steps).ok()? {
                 let mut held_bytes = 0;
                 for (cache, executor) in caches.iter_mut().zip(&mut executors) {
@@ -150,7 +155,7 @@ impl LongRun<'_> {
                     cache
                         .pattern_of
                         .extend(new_keys.map(|key| (self.pattern_of)(steps.keys.name(key))));
-                    cache.halfway_ms = self.halfway_ms(phase, reader.turns.began_ms());
+                    cache.halfway_ms = self.halfway_ms(turn.phase, turn.began_ms);
                     executor.run(cache, &steps);
                     held_bytes += executor.store.used_bytes();
                     if executor.store.is_stuck()
@@ -284,8 +289,8 @@ impl Holder for Measured {
         self.cache.apply(request, change);
     }
 
-    fn lacks_memory(&mut self, argument_bytes: u32) -> bool {
-        self.cache.lacks_memory(argument_bytes)
+    fn lacks_memory(&mut self, key: u32, argument_bytes: u32) -> bool {
+        self.cache.lacks_memory(key, argument_bytes)
     }
 
     fn take_evicted(&mut self) -> Option<u32> {

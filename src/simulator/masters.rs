@@ -1,6 +1,7 @@
 //! The masters of a shared cache, for a caller that decides request by request what to send.
 
-use std::time::Duration;
+use super::topology;
+pub use super::topology::{failover_time, restart_time};
 
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::cache_timeline::CacheState;
@@ -13,36 +14,9 @@ use super::request::{self, Kind, Request};
 use super::setting::UNLIMITED_BYTES;
 use super::{CacheSetting, CacheSize, SimulateError, caches, room_for_keys, variants};
 
-/// `cluster-node-timeout` by default.
-const NODE_TIMEOUT_MS: u64 = 15_000;
-/// After the node timeout, the masters must agree on the failure, and a replica waits for 0.5 to 1 s before it asks for their votes.
-const ELECTION: Duration = Duration::from_millis(1200);
-/// A master of a cluster refuses commands for so long after its start.
-const REJOINING: Duration = Duration::from_secs(2);
-
 /// The index of the master that has a key, if so many `masters` share the slots evenly.
 pub fn of_name(name: &[u8], masters: usize) -> usize {
-    ((usize::from(slot::of_key(name)) + 1) * masters - 1) / usize::from(slot::SLOTS)
-}
-
-/// The time from the crash of a master until a replica serves its keys; `None` without replicas.
-pub fn failover_time(plan: &Plan) -> Option<Duration> {
-    plan.cache_target()
-        .cluster_size()
-        .filter(|(_, replicas)| *replicas > 0)?;
-    let written = plan
-        .directive("cluster-node-timeout")
-        .and_then(|text| text.parse().ok());
-    Some(Duration::from_millis(written.unwrap_or(NODE_TIMEOUT_MS)) + ELECTION)
-}
-
-/// The time from the restart of a master until it serves its keys.
-pub fn restart_time(plan: &Plan) -> Duration {
-    if plan.cache_target().is_cluster() {
-        REJOINING
-    } else {
-        Duration::ZERO
-    }
+    topology::even_owner(slot::of_key(name), masters)
 }
 
 /// One master, with its share of the memory.
@@ -70,7 +44,7 @@ impl Master {
             },
             ..setting
         };
-        let cache = caches::of_variant(plan, own, 1.0 / plan.masters() as f64)
+        let cache = caches::of_masters(plan, own, 1.0, plan.seed, None)
             .ok_or(SimulateError::BeladyInBytes)?;
         Ok(Self {
             empty_bytes: super::empty_bytes(plan, server),

@@ -23,7 +23,7 @@ const AUTOMOVE: &str = "slab_automove";
 pub(super) struct Slabs {
     classes: Vec<Class>,
     free_pages: u64,
-    /// How many pages one stands for: one of each server, times the share of the keys that are simulated.
+    /// The share of the keys that are simulated, which is the part of a page that one has here.
     share: f64,
     overhead_bytes: u64,
     item_bytes_max: u64,
@@ -69,7 +69,7 @@ fn is_on(plan: &Plan, name: &str) -> bool {
 }
 
 impl Slabs {
-    /// The size in `setting` is that for this `share` of the keys.
+    /// The size in `setting` is that of one server for this `share` of the keys.
     pub(super) fn of(plan: &Plan, setting: CacheSetting, share: f64) -> Option<Box<Self>> {
         let option = |name: &str| plan.directive(name);
         let number = |(name, default): (&str, f64)| {
@@ -88,7 +88,6 @@ impl Slabs {
             free_chunks: 0.0,
             order: SegmentedLru::new(limits),
         };
-        let servers = plan.masters() as f64;
         let (classes, free_pages) = match setting.size {
             _ if !is_memcached(plan, setting) => return None,
             CacheSize::Unlimited => return None,
@@ -106,14 +105,14 @@ impl Slabs {
                     chunk_sizes(least, number(("slab-growth-factor", 1.25)), PAGE_BYTES / 2);
                 (
                     sizes.into_iter().map(class).collect(),
-                    closest_pages((bytes as f64 / share / servers) as u64),
+                    closest_pages((bytes as f64 / share) as u64),
                 )
             }
         };
         Some(Box::new(Self {
             classes,
             free_pages,
-            share: share * servers,
+            share,
             overhead_bytes: item_overhead_bytes(!is_on("disable-cas")),
             item_bytes_max: option("max-item-size")
                 .and_then(|text| workload::bytes(text).ok())

@@ -106,6 +106,7 @@ mod tests {
                 class: 0,
                 batch: 0,
                 accesses: crate::request::Accesses::ONE_COMMAND,
+                slot: 0,
             };
             caches.run(&keys.map(read));
             caches.end_phase();
@@ -120,6 +121,7 @@ mod tests {
             class: 0,
             batch: 0,
             accesses: crate::request::Accesses::ONE_COMMAND,
+            slot: 0,
         };
         caches.run(&[missing, missing]);
         caches.end_phase();

@@ -6,7 +6,7 @@ use super::caches::{self, Simulated};
 use super::key_sampling::KeySampling;
 use super::value_sizes::ValueSizes;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
-use super::{by_phase, bytes_of, executing_caches, reading};
+use super::{by_phase, bytes_of, executing_caches, reading, request_caches};
 use cachebench_model::plan::{Directive, Experiment, Plan, Space};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
@@ -21,6 +21,26 @@ pub(super) struct Passes<'a> {
     /// The key patterns, such as `session:*`, by which the fates of a trace's keys are reported.
     pub(super) patterns: &'a [String],
     pub(super) sampling: KeySampling,
+    /// The number of the repetition, from 0.
+    pub(super) repetition: u64,
+}
+
+/// The caches that get the same requests with the same sizes of keys.
+pub(super) struct Pass<'a> {
+    pub(super) passes: &'a Passes<'a>,
+    /// It has the rate of these caches.
+    pub(super) plan: Plan,
+    /// The indices of their settings.
+    pub(super) members: Vec<usize>,
+    pub(super) server: Option<ServerMemory>,
+    /// Whether the caches execute commands.
+    pub(super) executes: bool,
+}
+
+impl Pass<'_> {
+    pub(super) fn sizes(&self) -> ValueSizes {
+        ValueSizes::new(&self.plan, self.server, bytes_of(self.passes.settings).1)
+    }
 }
 
 pub(super) struct Results {
@@ -114,43 +134,24 @@ impl Passes<'_> {
     }
 
     fn pass(&self, leader: usize, progress: OnProgress<'_>) -> Result<Results, SimulateError> {
-        let plan = &Plan {
-            nominal_rate: self.rates.get(leader).copied(),
-            ..self.experiment.plan(leader).clone()
+        let pass = Pass {
+            passes: self,
+            plan: Plan {
+                nominal_rate: self.rates.get(leader).copied(),
+                ..self.experiment.plan(leader).clone()
+            },
+            members: self.members(leader),
+            server: self.server(leader),
+            executes: self.executes(),
         };
-        let (settings, members, executes) = (self.settings, self.members(leader), self.executes());
+        let settings = self.settings;
         let mut has_ttls = false;
         loop {
-            let mut caches = caches::caches(
-                self.experiment,
-                (settings, &members),
-                (self.spaces, self.patterns),
-                (executes, has_ttls),
-                self.sampling,
-            );
-            let sizes = ValueSizes::new(plan, self.server(leader), bytes_of(settings).1);
-            let all = (&mut caches[..], settings.len());
-            let recorded = (self.traces, self.patterns);
-            let processed = if executes {
-                Some(executing_caches::run(
-                    plan,
-                    self.experiment,
-                    recorded,
-                    all,
-                    sizes,
-                    self.sampling,
-                    progress,
-                )?)
+            let mut caches = caches::caches(&pass, has_ttls);
+            let processed = if pass.executes {
+                executing_caches::run(&pass, &mut caches, progress)?
             } else {
-                caches::run(
-                    plan,
-                    self.experiment,
-                    recorded,
-                    all,
-                    sizes,
-                    self.sampling,
-                    progress,
-                )?
+                request_caches::run(&pass, &mut caches, progress)?
             };
             if let Some(mut processed) = processed {
                 caches::wait_for_end(&mut caches, &mut processed);
@@ -158,7 +159,7 @@ impl Passes<'_> {
                     return Err(SimulateError::Directive(why.to_owned()));
                 }
                 caches::add_optimal(&caches, &mut processed.turns, &mut processed.warnings);
-                let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
+                let phases = by_phase(&processed.turns, pass.plan.phases.len(), settings.len());
                 return Ok(Results {
                     caches,
                     phases,

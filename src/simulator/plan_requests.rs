@@ -2,7 +2,10 @@
 
 use std::ops::{ControlFlow, Range};
 
+use super::SimulateError;
 use super::accesses::Classify;
+use super::by_key::ByKey;
+use super::driver::{self, TurnStart};
 use super::expiry::Expiry;
 use super::key_effects::{KeyEffects, space_ranges};
 use super::key_forms::KeyForms;
@@ -22,6 +25,7 @@ use cachebench_traces::trace::{self, Action as Recorded, Key, Trace, TraceError}
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 use cachebench_traffic::rng::mix;
+use cachebench_traffic::slot;
 use cachebench_traffic::{Births, KeyNames, Stream, TtlDistribution, ValueGenerator};
 
 /// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
@@ -51,6 +55,10 @@ pub(super) struct PlanRequests<'a> {
     name: Vec<u8>,
     pub(super) turns: Turns<'a, Source>,
     births: Births,
+    /// The number of the repetition, from 0.
+    pub(super) repetition: u64,
+    /// The slots of the numbered keys that were requested so far; `None` if no cache needs the slots.
+    slots: Option<ByKey<Option<u16>>>,
 }
 
 pub(super) enum Source {
@@ -128,6 +136,8 @@ impl<'a> PlanRequests<'a> {
             name: Vec::new(),
             turns: Turns::new(plan),
             births: Births::default(),
+            repetition: 0,
+            slots: None,
         };
         if requests.is_mixed {
             for key in 0..requests.forms.keys {
@@ -174,20 +184,27 @@ impl<'a> PlanRequests<'a> {
         self.classes = classes;
     }
 
-    /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
-    ///
-    /// # Errors
-    ///
-    /// When a trace cannot be opened.
-    pub(super) fn next_turn(&mut self) -> Result<Option<usize>, String> {
-        let mut turns = self.turns.take();
-        let phase = turns.next(|index, load, began_ms| match &load.recorded {
-            Some(recorded) => self.trace(load, recorded, began_ms),
-            None => Ok(self.generated(load, index, began_ms)),
-        });
-        turns.ended.clear();
-        self.turns = turns;
-        phase
+    /// Gives each request the hash slot of its key.
+    pub(super) fn add_slots(&mut self) {
+        self.slots = Some(ByKey::default());
+    }
+
+    /// Returns the hash slot of a key with this `number`, or 0 if no cache needs it.
+    #[inline(always)]
+    fn slot(&mut self, key: Key<'_>, number: u32) -> u16 {
+        let Some(slots) = &mut self.slots else {
+            return 0;
+        };
+        match key {
+            Key::Name(name) => slot::of_key(name),
+            Key::Id(id) => slots.get(number).unwrap_or_else(|| {
+                self.name.clear();
+                self.forms.append(id, &self.names, &mut self.name);
+                let slot = slot::of_key(&self.name);
+                slots.set(number, Some(slot));
+                slot
+            }),
+        }
     }
 
     fn trace(
@@ -207,7 +224,8 @@ impl<'a> PlanRequests<'a> {
 
     fn generated(&self, load: &'a Load, index: usize, began_ms: u64) -> Source {
         let rate = closed_loop_rate_of(self.plan, index);
-        let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1).after(&self.births);
+        let traffic =
+            PhaseTraffic::of(self.plan, load, index, self.repetition, 1).after(&self.births);
         let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
         Source::Generated(Box::new(GeneratedSource {
             requests: RegeneratedRequests::of(&traffic, &[clock.progress.left]),
@@ -217,7 +235,7 @@ impl<'a> PlanRequests<'a> {
             weighs: (0..load.operations.len())
                 .map(|first| reads_whole_values(load, first))
                 .collect(),
-            stream: Stream::of_numbers(self.plan.seed, 0, index as u64, 0),
+            stream: Stream::of_numbers(self.plan.seed, self.repetition, index as u64, 0),
             clock,
         }))
     }
@@ -243,28 +261,6 @@ impl<'a> PlanRequests<'a> {
             }
         }
         all
-    }
-
-    /// Replaces `chunk` by the next requests of the turn. The result is empty at the end of the turn.
-    ///
-    /// # Errors
-    ///
-    /// When the trace is invalid or cannot be read.
-    pub(super) fn read(&mut self, chunk: &mut Vec<Request>) -> Result<(), TraceError> {
-        chunk.clear();
-        let mut turns = self.turns.take();
-        match turns.current() {
-            None => {}
-            Some(Source::Trace(source)) => self.read_trace(source, chunk)?,
-            Some(Source::Generated(source)) => self.generate(source, chunk),
-        }
-        self.turns = turns;
-        match &mut self.expiry {
-            Some(expiry) if self.has_ttl => expiry.insert_into(chunk),
-            Some(expiry) => chunk.iter().for_each(|request| expiry.note(request)),
-            None => {}
-        }
-        Ok(())
     }
 
     fn read_trace(
@@ -374,9 +370,46 @@ impl<'a> PlanRequests<'a> {
                     class: self.class(Key::Id(key)),
                     batch,
                     accesses: step.accesses,
+                    slot: self.slot(Key::Id(key), key as u32),
                 });
             }
         }
+    }
+}
+
+impl driver::Source for PlanRequests<'_> {
+    type Chunk = Vec<Request>;
+
+    fn next_turn(&mut self) -> Result<Option<TurnStart>, SimulateError> {
+        let mut turns = self.turns.take();
+        let turn = turns.next(|index, load, began_ms| match &load.recorded {
+            Some(recorded) => self.trace(load, recorded, began_ms),
+            None => Ok(self.generated(load, index, began_ms)),
+        });
+        turns.ended.clear();
+        self.turns = turns;
+        turn.map_err(SimulateError::Trace)
+    }
+
+    fn read(&mut self, chunk: &mut Vec<Request>) -> Result<bool, SimulateError> {
+        chunk.clear();
+        let mut turns = self.turns.take();
+        match turns.current() {
+            None => {}
+            Some(Source::Trace(source)) => self.read_trace(source, chunk)?,
+            Some(Source::Generated(source)) => self.generate(source, chunk),
+        }
+        self.turns = turns;
+        match &mut self.expiry {
+            Some(expiry) if self.has_ttl => expiry.insert_into(chunk),
+            Some(expiry) => chunk.iter().for_each(|request| expiry.note(request)),
+            None => {}
+        }
+        Ok(!chunk.is_empty())
+    }
+
+    fn share_done(&mut self) -> Option<f64> {
+        self.turns.share_done()
     }
 }
 
@@ -408,7 +441,9 @@ impl trace::Accept for Conversion<'_, '_> {
     #[inline(always)]
     fn room_for_similar(&self) -> usize {
         let requests = &*self.requests;
-        if requests.is_mixed || requests.classes.is_some() || !requests.sampling.is_exact() {
+        let needs_names =
+            requests.is_mixed || requests.classes.is_some() || requests.slots.is_some();
+        if needs_names || !requests.sampling.is_exact() {
             return 0;
         }
         let left = usize::try_from(self.replay.clock.left_at_once()).unwrap_or(usize::MAX);
@@ -476,6 +511,7 @@ impl Conversion<'_, '_> {
             value_bytes: one.value_bytes.unwrap_or(0),
             ttl_ms,
             class: requests.class(one.key),
+            slot: requests.slot(one.key, key),
             ..Request::new((at_ms, self.replay.clock.progress.batch()), key, kind)
         });
     }
@@ -533,11 +569,11 @@ mod tests {
             let sizes = ValueSizes::new(plan.first(), None, false);
             let traces = Traces::default();
             let mut source = PlanRequests::new(plan.first(), &traces, sizes);
-            source.next_turn().unwrap();
-            let (mut all, mut chunk) = (Vec::new(), Vec::new());
-            while source.read(&mut chunk).is_ok() && !chunk.is_empty() {
-                all.append(&mut chunk);
-            }
+            let mut all = Vec::new();
+            driver::read_all(&mut source, &mut Vec::new(), |chunk| {
+                all.extend_from_slice(chunk)
+            })
+            .unwrap();
             all
         };
         let expected = requests(

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::command_shape::Translation;
+use super::driver::{self, TurnStart};
 use super::error::SimulateError;
 use super::generated_steps::GeneratedSteps;
 use super::key_sampling::KeySampling;
@@ -30,6 +31,8 @@ pub(super) struct PlanSteps<'a> {
     pub(super) has_initial_keys: bool,
     pub(super) turns: Turns<'a, Source>,
     births: Births,
+    /// The number of the repetition, from 0.
+    pub(super) repetition: u64,
     /// See [`GeneratedSteps::requested`].
     pub(super) requested: KeySampling,
     /// What was done with the records of the trace of each phase that has ended.
@@ -63,6 +66,7 @@ impl<'a> PlanSteps<'a> {
             has_initial_keys: true,
             turns: Turns::new(plan),
             births: Births::default(),
+            repetition: 0,
             requested: KeySampling::new(1.0),
             coverage: Vec::new(),
         }
@@ -101,18 +105,20 @@ impl<'a> PlanSteps<'a> {
     ) -> Result<Steps, SimulateError> {
         let mut steps = Steps::new(sampling, SharedKeys::Collecting(HashSet::new()));
         let mut reader = PlanSteps::new(plan, traces, ValueSizes::new(plan, None, false));
-        while reader.next_turn()?.is_some() {
-            while reader.read(&mut steps)? {}
-        }
+        driver::read_all(&mut reader, &mut steps, |_| ())?;
         Ok(steps)
     }
+}
 
-    /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
-    pub(super) fn next_turn(&mut self) -> Result<Option<usize>, SimulateError> {
+impl driver::Source for PlanSteps<'_> {
+    type Chunk = Steps;
+
+    fn next_turn(&mut self) -> Result<Option<TurnStart>, SimulateError> {
         let (plan, traces) = (self.plan, self.traces);
-        let phase = self.turns.next(|index, load, began_ms| {
+        let turn = self.turns.next(|index, load, began_ms| {
             let Some(recorded) = &load.recorded else {
-                let traffic = PhaseTraffic::of(plan, load, index, 0, 1).after(&self.births);
+                let traffic =
+                    PhaseTraffic::of(plan, load, index, self.repetition, 1).after(&self.births);
                 let clock = GeneratedClock::new(
                     load,
                     closed_loop_rate_of(plan, index),
@@ -146,11 +152,14 @@ impl<'a> PlanSteps<'a> {
                 self.coverage.push((index, source.coverage().clone()));
             }
         }
-        phase
+        turn
     }
 
-    /// Replaces the steps in `steps` by the next ones of the turn. Returns false at the end of the turn.
-    pub(super) fn read(&mut self, steps: &mut Steps) -> Result<bool, SimulateError> {
+    fn share_done(&mut self) -> Option<f64> {
+        self.turns.share_done()
+    }
+
+    fn read(&mut self, steps: &mut Steps) -> Result<bool, SimulateError> {
         steps.clear();
         match self.turns.current() {
             None => {}

@@ -1,7 +1,8 @@
 //! Finds the footprint, the popularity and the reuse distances of a trace in one pass.
 
-use super::accesses::{for_each_chunk, read_all};
+use super::accesses::for_each_chunk;
 use super::by_key::ByKey;
+use super::driver::read_all;
 use super::error::SimulateError;
 use super::key_sampling::KeySampling;
 use super::lru_curve::LruCurve;
@@ -48,7 +49,7 @@ pub(crate) fn footprint(plan: &Plan, traces: &Traces, share: f64) -> Result<u64,
     requests.expiry = None;
     let mut is_used = ByKey::default();
     let mut keys = 0;
-    read_all(&mut requests, &mut |chunk| {
+    read_all(&mut requests, &mut Vec::new(), |chunk| {
         keys += chunk
             .iter()
             .filter(|request| is_use(request) && !is_used.set(request.key, true))

@@ -11,6 +11,7 @@ use eviction::prefetch::prefetch;
 use eviction::table::TunedPolicy;
 use eviction::{EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, UsePolicy};
 
+use super::driver::Source as _;
 use super::error::SimulateError;
 use super::late_writes;
 use super::plan_requests::PlanRequests;
@@ -178,10 +179,9 @@ impl<'a> ReadTrace<'a> {
         requests.expiry = None;
         let mut chunk = Vec::new();
         let mut batch = Batch::new();
-        requests.next_turn().map_err(SimulateError::Trace)?;
+        requests.next_turn()?;
         loop {
-            requests.read(&mut chunk)?;
-            if chunk.is_empty() {
+            if !requests.read(&mut chunk)? {
                 return Ok(Some((batch, requests.keys())));
             }
             let mut has_only_reads = !requests.has_ttl;

@@ -28,6 +28,8 @@ pub(crate) struct Request {
     /// for the others.
     pub(super) batch: u8,
     pub(super) accesses: Accesses,
+    /// The hash slot of the key, if the cache has several masters.
+    pub(super) slot: u16,
 }
 
 impl Request {
@@ -44,11 +46,12 @@ impl Request {
             class: 0,
             batch,
             accesses: Accesses::ONE_COMMAND,
+            slot: 0,
         }
     }
 }
 
-/// How often the commands of a request access its key, which is what LFU counts. Both numbers share the last free byte of a request.
+/// How often the commands of a request access its key, which is what LFU counts. Both numbers share one byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Accesses(u8);
 

@@ -134,6 +134,18 @@ impl CacheSize {
         }
     }
 
+    /// The size of each of so many equal `parts`.
+    pub(super) fn divided(self, parts: u64) -> Self {
+        match self {
+            Self::Unlimited => self,
+            Self::Keys(keys) => Self::Keys(keys.div_ceil(parts)),
+            Self::Bytes { bytes, server } => Self::Bytes {
+                bytes: bytes / parts,
+                server,
+            },
+        }
+    }
+
     pub(super) fn server(self) -> Option<ServerMemory> {
         match self {
             Self::Bytes { server, .. } => server,

@@ -1,11 +1,13 @@
 //! Searches for the smallest cache that meets an objective.
 
 use cachebench_model::plan::Experiment;
-use std::ops::Range;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::{Comparison, Expectation, Side};
 
 use super::miniature::warming::MARGIN;
 use super::miniature::{EXACT, ROUGH};
-use super::scaled_plan::usual_share;
+use super::scaled_plan::{rough_share, usual_share};
+use super::search::{self, Bracket, Fit};
 use super::to_recording::directives;
 use super::variants::{assume_rate, count_keys};
 use super::warm_up::{WarmUp, first_measured};
@@ -22,8 +24,6 @@ const PARTS_FOR_TRACES: usize = 4;
 /// hit ratio, by which a run can differ from a simulation.
 const USABLE: f64 = 0.97;
 
-/// A rough steady state finds a size to within about so many steps.
-const FIRST_STEP: usize = 4;
 /// A search simulates its plan about so many times.
 const PASSES: u32 = 12;
 /// What a warm-up lacks falls exponentially, so after this multiple of the usual one, not even a goal of 100% hits suffers from it.
@@ -88,68 +88,6 @@ pub struct Search<'a> {
     /// Whether the caches are judged by their steady state, and not simulated.
     is_computed: bool,
     usable: f64,
-}
-
-#[derive(Default)]
-struct Trial {
-    is_met: bool,
-    /// Whether the range of the hit ratio is so wide that a much smaller cache may do too.
-    is_open: bool,
-}
-
-/// The sizes of one variant that are still in question.
-#[derive(Clone)]
-struct Bracket {
-    /// Their places among all sizes. The one after them is enough.
-    open: Range<usize>,
-    found: Option<usize>,
-    /// The next place to try if the answer is expected near it, and how far the one after it is.
-    near: Option<(usize, usize)>,
-}
-
-impl Bracket {
-    fn new(sizes: usize, near: Option<usize>) -> Self {
-        Self {
-            open: 0..sizes,
-            found: None,
-            near: near.map(|place| (place, FIRST_STEP)),
-        }
-    }
-
-    /// The places that divide the open ones into so many `parts`, the largest first.
-    fn next(&self, parts: usize) -> Vec<usize> {
-        match self.near {
-            _ if self.open.is_empty() => Vec::new(),
-            Some((place, _)) if self.open.contains(&place) => vec![place],
-            _ => (1..parts)
-                .rev()
-                .map(|part| self.open.start + self.open.len() * part / parts)
-                .collect(),
-        }
-    }
-
-    fn narrow(&mut self, place: usize, trial: &Trial) {
-        if !self.open.contains(&place) {
-            return;
-        } else if trial.is_met {
-            (self.open.end, self.found) = (place, (!trial.is_open).then_some(place));
-        } else {
-            self.open.start = place + 1;
-        }
-        self.near = self
-            .near
-            .filter(|(near, _)| *near == place)
-            .map(|(_, step)| {
-                (
-                    if trial.is_met {
-                        place.saturating_sub(step)
-                    } else {
-                        place + step
-                    },
-                    2 * step,
-                )
-            });
-    }
 }
 
 impl<'a> Search<'a> {
@@ -303,7 +241,7 @@ impl<'a> Search<'a> {
     /// Rough trials only show where to look. Both ends of the final bracket have the precision of the answer.
     fn bisect(&mut self, sizes: &[u64]) -> Result<Vec<Option<u64>>, SimulateError> {
         let mut brackets = vec![Bracket::new(sizes.len(), None); self.settings.len()];
-        let place = |bracket: &Bracket| bracket.found.unwrap_or(sizes.len() - 1);
+        let place = |bracket: &Bracket| bracket.border().min(sizes.len() - 1);
         let share_for = |search: &Self, brackets: &[Bracket]| {
             let probes = brackets
                 .iter()
@@ -337,40 +275,37 @@ impl<'a> Search<'a> {
         let has_trace = self.written.first().has_trace();
         let parts = if has_trace { PARTS_FOR_TRACES } else { 2 };
         let step = (self.begin)("searching for the smallest cache");
-        let passes = sizes.len().max(1).ilog(parts) + 1;
-        for pass in 0.. {
-            let tried = brackets.iter().enumerate().flat_map(|(variant, bracket)| {
-                // If not even the largest cache is enough, one pass shows that.
-                let largest = (pass == 0 && has_trace).then_some(sizes.len() - 1);
-                let places = bracket.next(parts).into_iter().chain(largest);
-                places.map(move |place| (variant, place))
-            });
-            let mut tried: Vec<_> = tried.collect();
-            tried.dedup();
-            if tried.is_empty() {
-                break;
-            }
-            let probes = tried
+        let passes = f64::from(sizes.len().max(1).ilog(parts) + 1);
+        let mut pass = 0.0;
+        let mut try_out = |tried: &[(usize, usize)]| {
+            let probes: Vec<_> = tried
                 .iter()
-                .map(|(variant, place)| self.probe(*variant, sizes[*place]));
-            let (trial, settings) =
-                with_caches(self.written, self.plan(), &probes.collect::<Vec<_>>());
-            let progress =
-                |share: f64| step(((f64::from(pass) + share) / f64::from(passes)).min(1.0));
+                .map(|(variant, place)| self.probe(*variant, sizes[*place]))
+                .collect();
+            let (trial, settings) = with_caches(self.written, self.plan(), &probes);
+            let progress = |share: f64| step(((pass + share) / passes).min(1.0));
             let recording = if self.is_computed {
                 self.steady_states.recording(&trial, &settings, effort)
             } else {
                 let share = self
                     .final_share
-                    .unwrap_or_else(|| usual_share(trial.first(), &settings, PASSES));
+                    .unwrap_or_else(|| rough_share(trial.first(), &settings));
                 with_progress(&trial, self.traces, &settings, share, Vec::new(), &progress)
             };
             progress(1.0);
-            for ((variant, place), trial) in tried.into_iter().zip(trials(&trial, recording)?) {
-                brackets[variant].narrow(place, &trial);
+            pass += 1.0;
+            fits(&trial, recording)
+        };
+        if has_trace {
+            // If not even the largest cache is enough, one pass shows that.
+            let largest: Vec<_> = (0..brackets.len())
+                .map(|variant| (variant, sizes.len() - 1))
+                .collect();
+            for (bracket, fit) in brackets.iter_mut().zip(try_out(&largest)?) {
+                bracket.narrow(sizes.len() - 1, fit);
             }
         }
-        Ok(())
+        search::narrow(brackets, parts, try_out)
     }
 
     fn probe(&self, variant: usize, amount: u64) -> Probe {
@@ -407,44 +342,75 @@ fn with_caches(
     (Experiment::new(variants), settings.collect())
 }
 
-/// Returns the result of each variant.
-fn trials(
+/// Returns how the cache of each variant stands to the objectives.
+fn fits(
     experiment: &Experiment,
     recording: Result<Recording, SimulateError>,
-) -> Result<Vec<Trial>, SimulateError> {
+) -> Result<Vec<Fit>, SimulateError> {
     let mut recording = match recording {
         Err(SimulateError::SampleTooSmall) => {
-            return Ok(experiment
-                .variants
-                .iter()
-                .map(|_| Trial::default())
-                .collect());
+            return Ok(vec![Fit::TooEarly; experiment.variants.len()]);
         }
         other => other?,
     };
     let plan = experiment.first();
     judge(&mut recording, plan)?;
-    let trials = experiment.variants.iter().map(|variant| {
+    let fit = |label: &String| {
         let record = recording
             .variants
             .iter()
-            .find(|record| record.label == variant.label);
-        let ranges = record.and_then(|record| record.hit_ranges(|phase| !plan.is_warm_up(phase)));
-        Trial {
-            is_met: is_met(&recording, &variant.label),
-            is_open: ranges.is_some_and(|ranges| ranges.deciding.is_wide()),
+            .find(|record| record.label == *label);
+        let Some(record) = record.filter(|record| !has_refused_writes(record)) else {
+            return Fit::TooEarly;
+        };
+        let missed: Vec<_> = missed(&recording, label).collect();
+        let needs_more = |text: &&str| {
+            plan.expect
+                .iter()
+                .any(|goal| goal.text == *text && !limits_memory(goal))
+        };
+        // With such a wide range of the hit ratio, a much smaller cache may do too.
+        let is_open = record
+            .hit_ranges(|phase| !plan.is_warm_up(phase))
+            .is_some_and(|ranges| ranges.deciding.is_wide());
+        if missed.iter().any(needs_more) {
+            Fit::TooEarly
+        } else if missed.is_empty() && !is_open {
+            Fit::Met
+        } else {
+            Fit::TooLate
         }
-    });
-    Ok(trials.collect())
+    };
+    Ok(experiment
+        .variants
+        .iter()
+        .map(|variant| fit(&variant.label))
+        .collect())
+}
+
+/// Whether `goal` is an upper limit for the memory, which a larger cache only makes harder to meet.
+pub fn limits_memory(goal: &Expectation) -> bool {
+    let is_memory = matches!(
+        goal.sides[0],
+        Side::Metric(AnyMetric::Run(
+            RunMeasure::UsedMemory | RunMeasure::FinalMemory
+        ))
+    );
+    is_memory && matches!(goal.comparison, Comparison::Less | Comparison::AtMost)
+}
+
+/// The texts of the expectations that a variant has not met.
+pub fn missed<'a>(recording: &'a Recording, variant: &'a str) -> impl Iterator<Item = &'a str> {
+    let verdicts = recording.expectations.iter();
+    verdicts
+        .filter(move |verdict| !verdict.held && verdict.variant == variant)
+        .map(|verdict| verdict.text.as_str())
 }
 
 pub fn is_met(recording: &Recording, variant: &str) -> bool {
     let mut records = recording.variants.iter();
     records.any(|record| record.label == variant && !has_refused_writes(record))
-        && recording
-            .expectations
-            .iter()
-            .all(|one| one.held || one.variant != variant)
+        && missed(recording, variant).next().is_none()
 }
 
 pub fn has_refused_writes(variant: &VariantRecord) -> bool {
@@ -479,35 +445,5 @@ pub fn judge(recording: &mut Recording, plan: &Plan) -> Result<(), SimulateError
             one.text
         ))),
         None => Ok(()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Returns the first of 1,000 places from which on `is_met`, and the number of trials.
-    fn search(near: Option<usize>, least: usize) -> (Option<usize>, usize) {
-        let (mut bracket, mut trials) = (Bracket::new(1000, near), 0);
-        while let [place] = bracket.next(2)[..] {
-            bracket.narrow(
-                place,
-                &Trial {
-                    is_met: place >= least,
-                    is_open: false,
-                },
-            );
-            trials += 1;
-        }
-        (bracket.found, trials)
-    }
-
-    #[test]
-    fn a_rough_guess_saves_trials_but_never_decides() {
-        assert_eq!(search(Some(500), 502), (Some(502), 4));
-        assert_eq!(search(Some(500), 900).0, Some(900));
-        assert_eq!(search(Some(999), 3).0, Some(3));
-        assert_eq!(search(Some(999), 1000), (None, 1));
-        assert_eq!(search(None, 0).0, Some(0));
     }
 }

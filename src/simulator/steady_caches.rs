@@ -30,7 +30,7 @@ pub fn miniature<'a>(
     let mut room = room_for_keys(plan, setting);
     let mut reserved = 0;
     if let CacheSize::Bytes { bytes, server } = &mut room.size {
-        reserved = bytes_for_commands(plan, *server).last().unwrap_or(0);
+        reserved = plan.masters() * bytes_for_commands(plan, *server).last().unwrap_or(0);
         *bytes = bytes.saturating_sub(reserved);
     }
     Miniature {
@@ -38,7 +38,8 @@ pub fn miniature<'a>(
         setting: room,
         server,
         empty_bytes: server.map_or(0, |server| empty_bytes(plan, server) + reserved) as f64,
-        cycle: expire_cycle(plan, limited, 1.0),
+        cycle: expire_cycle(plan, limited, plan.masters() as f64),
+        follows_ages: plan.asks_for_fates(),
     }
 }
 
@@ -60,7 +61,7 @@ pub fn recording(
             &mut [],
         );
         complete(index, &mut repetition);
-        repetition
+        vec![repetition]
     });
     to_recording::of_repetitions(
         experiment.clone(),

@@ -6,13 +6,16 @@ use cachebench_model::recording::cache_timeline::recorder::{Recorder, step_end_m
 use cachebench_model::recording::cache_timeline::{CacheInterval, CacheState, CacheTimeline};
 use cachebench_model::recording::peaks::Peak;
 
+/// The counts of single seconds are kept for phases of up to 48 days.
+const SECONDS_MAX: u64 = 1 << 22;
+
 #[derive(Debug, Default)]
 pub(super) struct Timelines {
     /// The phase whose turn it is, and the end of its current step.
     phase: usize,
     ends_ms: u64,
     /// The totals that `phases` already have.
-    counted: CacheInterval,
+    counted: Counts,
     phases: Vec<Option<Track>>,
 }
 
@@ -21,10 +24,12 @@ struct Track {
     began_ms: u64,
     /// When the current step began, since the start of the phase.
     step_ms: u64,
-    /// The misses and reads so far in the second of that step.
+    /// The misses, reads and errors so far in the second of that step.
     misses: u64,
     reads: u64,
+    errors: u64,
     peak: Peak,
+    peak_errors: Peak,
     recorder: Recorder,
 }
 
@@ -54,28 +59,23 @@ impl Timelines {
             self.ends_ms = u64::MAX;
             return;
         };
-        let Counts {
-            hits,
-            misses,
-            writes,
-            ..
-        } = *totals;
-        let now = CacheInterval {
-            operations: hits + misses + writes,
-            hits,
-            misses,
-            ..CacheInterval::default()
-        };
-        let before = std::mem::replace(&mut self.counted, now);
-        track.misses += misses - before.misses;
-        track.peak.raise(track.step_ms / 1000, track.misses);
+        let before = std::mem::replace(&mut self.counted, *totals);
+        let hits = totals.hits - before.hits;
+        let misses = totals.misses - before.misses;
+        let second = track.step_ms / 1000;
+        track.misses += misses;
+        note_second(&mut track.peak, second, track.misses);
+        // The writes of a log's initial keys are taken back.
+        track.errors +=
+            (totals.failed + totals.rejected).saturating_sub(before.failed + before.rejected);
+        note_second(&mut track.peak_errors, second, track.errors);
         let gained = CacheInterval {
-            // The writes of a log's initial keys are taken back.
-            operations: now.operations.saturating_sub(before.operations),
-            hits: hits - before.hits,
-            misses: misses - before.misses,
+            operations: (totals.writes + hits + misses).saturating_sub(before.writes),
+            hits,
+            // As in the timeline of a run, a failed read counts as a miss, because the application then asks its database.
+            misses: misses + totals.failed_reads - before.failed_reads,
             state,
-            ..now
+            ..CacheInterval::default()
         };
         track.recorder.add(track.step_ms, &gained);
         track.reads += gained.reads();
@@ -88,6 +88,7 @@ impl Timelines {
         if step_ms / 1000 != track.step_ms / 1000 {
             track.misses = 0;
             track.reads = 0;
+            track.errors = 0;
         }
         track.step_ms = step_ms;
         self.ends_ms = track.began_ms.saturating_add(step_end_ms(step_ms));
@@ -105,6 +106,24 @@ impl Timelines {
         let track = self.phases.get(phase)?.as_ref()?;
         Some((track.recorder.finish(track.began_ms), track.peak.clone()))
     }
+
+    pub(super) fn peak_errors(&self, phase: usize) -> Option<Peak> {
+        Some(self.phases.get(phase)?.as_ref()?.peak_errors.clone())
+    }
+}
+
+/// Sets the `count` of the current `second` of a phase.
+fn note_second(peak: &mut Peak, second: u64, count: u64) {
+    if count == 0 {
+        return;
+    }
+    peak.raise(second, count);
+    if second >= SECONDS_MAX {
+        peak.by_second = Vec::new();
+        return;
+    }
+    peak.by_second.resize(second as usize, 0);
+    peak.by_second.push(count);
 }
 
 #[cfg(test)]

@@ -253,8 +253,16 @@ pub(super) struct GeneratedClock {
     began_ms: u64,
     pub(super) progress: Progress,
     interval_ms: f64,
-    /// The scheduled times of a rate that changes, and the time at which the phase ends, in nanoseconds since its start.
-    profile: Option<(Arrivals, u64)>,
+    /// Present unless the requests are evenly spaced.
+    schedule: Option<Schedule>,
+}
+
+/// Random arrivals, or those of a rate that changes. Times are in nanoseconds since the start of the phase.
+struct Schedule {
+    arrivals: Arrivals,
+    /// It is drawn ahead, because parallel phases take turns in the order of their next requests.
+    next_ns: u64,
+    end_ns: u64,
 }
 
 impl GeneratedClock {
@@ -262,17 +270,31 @@ impl GeneratedClock {
     pub(super) fn new(load: &Load, closed_rate: f64, arrivals: Stream, began_ms: u64) -> Self {
         let end_ns = |length: Duration| u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
         let end_ns = load.until.elapsed().map_or(u64::MAX, end_ns);
-        let (rate, profile) = match &load.pace {
-            Rate::Closed => (closed_rate, None),
-            Rate::Constant(rate) | Rate::Poisson(rate) => (*rate, None),
-            Rate::Profile(_) => (f64::INFINITY, Arrivals::new(&load.pace, arrivals, 0, 1)),
+        let rate = match &load.pace {
+            Rate::Closed => closed_rate,
+            Rate::Constant(rate) => *rate,
+            Rate::Poisson(_) | Rate::Profile(_) => f64::INFINITY,
         };
+        let arrivals = if rate.is_finite() {
+            None
+        } else {
+            Arrivals::new(&load.pace, arrivals, 0, 1)
+        };
+        let schedule = arrivals.map(|mut arrivals| Schedule {
+            next_ns: arrivals.draw().min(end_ns),
+            arrivals,
+            end_ns,
+        });
         let count = requests_until(load.until, rate);
+        let mut progress = Progress::new(began_ms, count, in_flight(load));
+        if let Some(schedule) = &schedule {
+            progress.next_ms = began_ms.saturating_add(schedule.next_ns / 1_000_000);
+        }
         Self {
             began_ms,
-            progress: Progress::new(began_ms, count, in_flight(load)),
+            progress,
             interval_ms: 1e3 / rate,
-            profile: profile.map(|arrivals| (arrivals, end_ns)),
+            schedule,
         }
     }
 
@@ -284,7 +306,7 @@ impl GeneratedClock {
             return None;
         }
         (progress.left, progress.sent) = (progress.left - 1, progress.sent + 1);
-        let Some((arrivals, end_ns)) = &mut self.profile else {
+        let Some(schedule) = &mut self.schedule else {
             let at_ms =
                 |sent: u64| (self.began_ms).saturating_add((sent as f64 * self.interval_ms) as u64);
             let now_ms = progress.pass_to(at_ms(progress.sent));
@@ -293,12 +315,13 @@ impl GeneratedClock {
             }
             return Some(now_ms);
         };
-        let due_ns = arrivals.draw().min(*end_ns);
-        let now_ms = progress.pass_to(self.began_ms.saturating_add(due_ns / 1_000_000));
-        if due_ns == *end_ns {
+        let now_ms = progress.pass_to(progress.next_ms);
+        if schedule.next_ns == schedule.end_ns {
             progress.left = 0;
             return None;
         }
+        schedule.next_ns = schedule.arrivals.draw().min(schedule.end_ns);
+        progress.next_ms = self.began_ms.saturating_add(schedule.next_ns / 1_000_000);
         Some(now_ms)
     }
 }

@@ -13,12 +13,13 @@ use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Speed};
 use cachebench_model::recording::fates::FateRecord;
+use cachebench_model::recording::peaks;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
     SurvivalRecord, VariantRecord,
 };
-use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_support::lists::{applying, distinct};
@@ -32,38 +33,69 @@ use cachebench_verdicts::gate::expectations;
 use cachebench_workload::eviction::asks_for_memory;
 use cachebench_workload::warnings_without_server;
 
-/// Creates the recording of `full`, of which the caches have got the requests of `simulated`. `phases` holds for each phase the counts
-/// of all caches at its end.
-pub(super) fn recording(
-    [full, simulated]: [&Experiment; 2],
-    traces: &Traces,
-    settings: &[CacheSetting],
-    share: f64,
-    phases: &[Vec<Counts>],
-    caches: &mut [Simulated],
-    look: &Look,
-) -> Recording {
-    let remarks = look.warnings();
-    let mut experiment = full.clone();
-    look.add_to(&mut experiment);
-    let repetitions = settings.iter().enumerate().map(|(index, setting)| {
-        repetition(
-            simulated.plan(index),
-            traces,
-            index,
-            *setting,
-            share,
-            phases,
-            caches,
-        )
-    });
-    let mut repetitions: Vec<_> = repetitions.collect();
-    fit_timelines(full.first(), traces, &mut repetitions);
-    let rejected = rejected(full, phases);
-    let mut recording = of_repetitions(experiment, settings, share, repetitions, rejected);
-    recording.warnings.splice(..0, remarks);
-    recording.warn(scaled_plan::warning(simulated.first()));
-    recording.masked()
+/// What a run calls the error of a request whose master is down.
+const UNREACHABLE: &str = "node_unreachable";
+
+/// What was simulated.
+pub(super) struct Simulation<'a> {
+    pub(super) full: &'a Experiment,
+    /// The caches have got its requests. It is `full`, or a scaled-down copy.
+    pub(super) experiment: &'a Experiment,
+    pub(super) traces: &'a Traces,
+    pub(super) settings: &'a [CacheSetting],
+    /// The share of its keys that were sampled.
+    pub(super) share: f64,
+}
+
+impl Simulation<'_> {
+    /// Returns one repetition of each variant. `phases` holds for each phase the counts of all caches at its end.
+    pub(super) fn repetitions(
+        &self,
+        phases: &[Vec<Counts>],
+        caches: &mut [Simulated],
+    ) -> Vec<Repetition> {
+        let repetitions = self.settings.iter().enumerate().map(|(index, setting)| {
+            repetition(
+                self.experiment.plan(index),
+                self.traces,
+                index,
+                *setting,
+                self.share,
+                phases,
+                caches,
+            )
+        });
+        let mut repetitions: Vec<_> = repetitions.collect();
+        fit_timelines(self.full.first(), self.traces, &mut repetitions);
+        repetitions
+    }
+
+    /// Each of the `rounds` has one repetition of each variant, and `phases` has the counts of the first.
+    pub(super) fn recording(
+        &self,
+        rounds: Vec<Vec<Repetition>>,
+        phases: &[Vec<Counts>],
+        look: &Look,
+    ) -> Recording {
+        let mut by_variant = vec![Vec::new(); self.settings.len()];
+        for round in rounds {
+            for (own, repetition) in by_variant.iter_mut().zip(round) {
+                own.push(repetition);
+            }
+        }
+        let mut experiment = self.full.clone();
+        look.add_to(&mut experiment);
+        let mut recording = of_repetitions(
+            experiment,
+            self.settings,
+            self.share,
+            by_variant,
+            rejected(self.full, phases),
+        );
+        recording.warnings.splice(..0, look.warnings());
+        recording.warn(scaled_plan::warning(self.experiment.first()));
+        recording.masked()
+    }
 }
 
 /// No interval of a timeline may be shorter than the tick of its trace.
@@ -89,12 +121,12 @@ fn fit_timelines(plan: &Plan, traces: &Traces, repetitions: &mut [Repetition]) {
     }
 }
 
-/// There is one of the `repetitions` for each variant.
+/// `repetitions` has those of each variant.
 pub(super) fn of_repetitions(
     mut experiment: Experiment,
     settings: &[CacheSetting],
     share: f64,
-    repetitions: Vec<Repetition>,
+    repetitions: Vec<Vec<Repetition>>,
     warning: Option<String>,
 ) -> Recording {
     let mut warnings = about_workload(&experiment);
@@ -106,20 +138,17 @@ pub(super) fn of_repetitions(
     }
     let plan = experiment.first();
     let variants = experiment.variants.iter().zip(repetitions);
-    let variants = variants.map(|(variant, repetition)| VariantRecord {
+    let variants = variants.map(|(variant, repetitions)| VariantRecord {
         label: variant.label.clone(),
         directives: variant.directives.clone(),
-        repetitions: vec![repetition],
+        repetitions,
     });
     let variants: Vec<_> = variants.collect();
     warnings.extend(rate_effects(&experiment, &variants));
     warnings.extend(without_reads(plan, &variants));
     let expectations = judged(&experiment, &variants, &mut warnings);
     let configuration = configuration(&experiment, settings, share);
-    let warnings = missed_events(&experiment)
-        .into_iter()
-        .chain(warnings.into_iter().map(Warning::from))
-        .collect();
+    let warnings = warnings.into_iter().map(Warning::from).collect();
     Recording {
         schema: SCHEMA.to_owned(),
         cachebench: env!("CARGO_PKG_VERSION").to_owned(),
@@ -211,21 +240,13 @@ fn configuration(
     all
 }
 
-/// Without its events, a simulation does not show what the workload asks, so a gate must not pass it.
-fn missed_events(experiment: &Experiment) -> Option<Warning> {
-    let mut plans = experiment.plans();
-    Kind::MissedEvent.of(plans.find_map(|plan| Mode::Simulate.warning_about_events(plan)))
-}
-
 fn about_workload(experiment: &Experiment) -> Vec<String> {
     let mut warnings = warnings_without_server(experiment);
     warnings.extend(
         experiment
             .plans()
-            .flat_map(|plan| Mode::Simulate.warnings(plan)),
+            .filter_map(|plan| Mode::Simulate.assumed_rate(plan, closed_loop_rate(plan))),
     );
-    let events = missed_events(experiment).map(|warning| warning.text);
-    warnings.retain(|text| Some(text) != events.as_ref());
     warnings.extend(experiment.first().unchecked_survival());
     distinct(warnings)
 }
@@ -372,6 +393,9 @@ pub(super) fn repetition(
             states.for_each(|state| state.used_memory_bytes += empty);
             record.cache_timeline = Some(timeline);
             record.peak_misses = (record.hits + record.misses > 0).then_some(peak);
+            if !plan.events.is_empty() {
+                record.peak_errors = timelines.and_then(|timelines| timelines.peak_errors(number));
+            }
         }
         let reacts = cache.is_some() && phase.load().is_some_and(|load| load.reacts());
         record.refills = reacts.then(|| counts.refills.unwrap_or_default());
@@ -382,7 +406,12 @@ pub(super) fn repetition(
         records.push(record);
         before = counts;
     }
+    peaks::add_up_parallel(plan, &mut records);
+    let events = cache.and_then(|cache| cache.topology());
     let mut repetition = Repetition {
+        events: events
+            .map(|topology| topology.happened.clone())
+            .unwrap_or_default(),
         maxmemory_bytes: match setting.size.reported() {
             CacheSize::Bytes { bytes, .. } => bytes,
             CacheSize::Keys(_) | CacheSize::Unlimited => 0,
@@ -398,6 +427,12 @@ pub(super) fn repetition(
         ..Repetition::default()
     };
     scaled_plan::up(&mut repetition, plan, empty);
+    for phase in &mut repetition.phases {
+        // The timeline has the worst second of each interval.
+        for peak in phase.peak_misses.iter_mut().chain(&mut phase.peak_errors) {
+            peak.by_second = Vec::new();
+        }
+    }
     repetition
 }
 
@@ -432,15 +467,19 @@ fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
     let misses = (after.misses - before.misses).min(reads);
     let hits = reads - misses;
     let operations = reads + after.writes - before.writes;
-    let rejected = after.rejected - before.rejected;
+    let failed = after.failed - before.failed;
+    let errors = [
+        ("OOM", after.rejected - before.rejected),
+        (UNREACHABLE, failed),
+    ];
+    let errors = errors.into_iter().filter(|(_, count)| *count > 0);
     let mut record = PhaseRecord {
         name: name.to_owned(),
         operations,
-        errors: (rejected > 0)
-            .then(|| ("OOM".to_owned(), rejected))
-            .into_iter()
+        errors: errors
+            .map(|(kind, count)| (kind.to_owned(), count))
             .collect(),
-        due: operations,
+        due: operations + failed,
         hits,
         misses,
         latency: Latency::none(),

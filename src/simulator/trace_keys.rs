@@ -142,6 +142,7 @@ mod tests {
             class: 0,
             batch: 0,
             accesses: crate::request::Accesses::ONE_COMMAND,
+            slot: 0,
         };
         let mut requests = [7, 0, 7, 900, 1 << 40, 900, 3, 0, 1 << 40].map(request);
         keys.complete(&mut requests);

@@ -1,6 +1,7 @@
 //! Lets the phases of a plan take turns. A phase that runs alone has one turn. Phases that run in parallel have many short ones, in
 //! the order of their times.
 
+use super::driver::TurnStart;
 use super::timing::{Progress, milliseconds, planned_requests};
 use cachebench_model::plan::{Action, Load, Plan};
 
@@ -44,12 +45,12 @@ impl<'a, S: Source> Turns<'a, S> {
         }
     }
 
-    /// Begins the next turn, and returns the index of its phase, or `None` at the end of the plan. `open` creates the source of a
+    /// Begins the next turn, or returns `None` at the end of the plan. `open` creates the source of a
     /// phase from its index, its load and the time of its start.
     pub(super) fn next<E>(
         &mut self,
         mut open: impl FnMut(usize, &'a Load, u64) -> Result<S, E>,
-    ) -> Result<Option<usize>, E> {
+    ) -> Result<Option<TurnStart>, E> {
         if let Some((_, source)) = self.running.get_mut(self.current) {
             self.now_ms = self.now_ms.max(source.progress().now_ms);
         }
@@ -77,7 +78,8 @@ impl<'a, S: Source> Turns<'a, S> {
             }
             self.next += together;
         }
-        Ok(self.choose())
+        let began_ms = self.began_ms;
+        Ok(self.choose().map(|phase| TurnStart { phase, began_ms }))
     }
 
     /// Gives the turn to the phase whose next request is the earliest.
@@ -122,8 +124,12 @@ impl<'a, S: Source> Turns<'a, S> {
         let running: f64 = self
             .running
             .iter_mut()
-            .map(|(_, source)| source.progress().left as f64)
-            .sum();
+            .map(|(index, source)| {
+                // With random arrivals, only the time ends a phase.
+                let planned = planned_requests(plan, plan.phases[*index].load()?)?;
+                Some(planned.saturating_sub(source.progress().sent) as f64)
+            })
+            .sum::<Option<f64>>()?;
         Some(1.0 - (running + requests_from(self.next)?) / requests_from(0)?.max(1.0))
     }
 
@@ -134,11 +140,6 @@ impl<'a, S: Source> Turns<'a, S> {
 }
 
 impl<S> Turns<'_, S> {
-    /// Returns when the running phases started.
-    pub(super) fn began_ms(&self) -> u64 {
-        self.began_ms
-    }
-
     /// Returns when the phases so far have ended, pauses included.
     pub(super) fn end_ms(&self) -> u64 {
         self.now_ms.max(self.paused_until_ms)

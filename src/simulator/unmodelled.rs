@@ -69,6 +69,18 @@ pub(super) fn coarse_lru_clocks(
     caches.iter().filter_map(warning).collect()
 }
 
+/// Names an event that was due only after the end of its phase.
+pub(super) fn missed_events(caches: &[Simulated]) -> Option<Warning> {
+    let missed = caches.iter().find_map(|cache| match cache {
+        Simulated::One(_, cache) => cache.topology()?.missed().next(),
+        Simulated::Lru(..) | Simulated::Optimal(..) => None,
+    })?;
+    let text = format!(
+        "the event \u{201c}{missed}\u{201d} did not happen, because its phase had ended; write an earlier time, or a longer phase"
+    );
+    Some(Warning::new(Kind::MissedEvent, text))
+}
+
 fn of_replies(phase: &Phase, bytes: u64) -> String {
     format!(
         "the buffers for replies are not simulated. In the phase `{}`, up to {} of replies are in flight, which a server counts against \

@@ -274,7 +274,7 @@ pub fn server_of(plan: &Plan, server: Option<ServerMemory>) -> Option<ServerMemo
     like.and_then(ServerMemory::named).or(server)
 }
 
-/// Returns the expire cycle of a variant's cache, if it stands for a server. `share` is the share of the keys that are simulated.
+/// Returns the expire cycle of a variant's cache, if it stands for a server. `share` is the share of one server's keys that it holds.
 pub(super) fn expire_cycle(plan: &Plan, setting: CacheSetting, share: f64) -> Option<Cycle> {
     let directive = |name: &str| plan.directive(name);
     let is_server = setting.policy.is_of_redis() || setting.size.server().is_some();
@@ -283,7 +283,7 @@ pub(super) fn expire_cycle(plan: &Plan, setting: CacheSetting, share: f64) -> Op
         .then(|| Cycle {
             period_ms: 1000 / number(directive("hz"), 1000 / Cycle::USUAL.period_ms).clamp(1, 500),
             effort: number(directive("active-expire-effort"), Cycle::USUAL.effort),
-            per_period: share * plan.masters() as f64,
+            per_period: share,
         })
 }
 

@@ -21,6 +21,7 @@ pub mod key_names;
 pub mod number_text;
 pub mod optimum;
 pub mod phase;
+pub mod ring;
 pub mod rng;
 pub mod slot;
 pub mod survival;

@@ -341,12 +341,7 @@ impl Texts {
                 .unwrap_or_default()
                 .to_string(),
             maxmemory_bytes: limit,
-            maxmemory_policy: if stats.refuses_writes {
-                "noeviction"
-            } else {
-                "allkeys-lru"
-            }
-            .to_owned(),
+            maxmemory_policy: self.policy().to_owned(),
             keys,
             dataset_bytes,
             reads_per_s,
@@ -369,6 +364,15 @@ impl Texts {
             weighted,
             ..Capture::from(sample)
         })
+    }
+
+    /// The policy of Redis that is closest to what the server does when it is full.
+    fn policy(&self) -> &'static str {
+        if self.stats.refuses_writes {
+            "noeviction"
+        } else {
+            "allkeys-lru"
+        }
     }
 
     fn kinds(

@@ -4,7 +4,7 @@ use crate::command_line::options::{self, objective_args::ObjectiveArgs};
 use crate::command_line::plan::sources;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Expectation, Experiment};
-use cachebench_planning::goal::{Sought, database_objective};
+use cachebench_planning::goal::{Sought, database_objectives};
 use cachebench_support::input::BadInput;
 
 const DATABASE_LIMIT: &str = "--database-limit";
@@ -17,7 +17,7 @@ pub(super) struct Goal {
     /// Misses per second that the database behind the cache can handle, such as 3k/s. It is a goal like --objective
     #[arg(long, value_name = "RATE")]
     database_limit: Option<String>,
-    /// What to search for the goal: `size` for the smallest cache, `ttl` for the shortest TTL, or `ttl:NAME` for that of one key space
+    /// What to search for the goal: `size` for the smallest cache, `ttl` for the shortest TTL (the longest, if the goal limits evictions or memory), or `ttl:NAME` for that of one key space
     /// or pattern [default: size]
     #[arg(long, value_name = "WHAT")]
     pub(super) find: Option<Sought>,
@@ -60,7 +60,7 @@ impl Goal {
     pub(super) fn set(&self, experiment: &mut Experiment) -> anyhow::Result<()> {
         let mut objective = self.objectives.objective.clone();
         if let Some(limit) = sources::rate(DATABASE_LIMIT, self.database_limit.as_deref())? {
-            objective.push(database_objective(experiment.first(), limit)?);
+            objective.extend(database_objectives(experiment.first(), limit)?);
         }
         experiment.plans_mut().for_each(|plan| plan.expect.clear());
         ObjectiveArgs { objective }.add_to(experiment)?;

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::ring::Ring;
+use cachebench_traffic::ring::Ring;
 use cachebench_traffic::slot;
 
 /// What decides which node gets a request.

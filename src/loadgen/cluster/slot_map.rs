@@ -11,13 +11,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::master_outage::{MasterOutage, NextFailover};
-use super::ring::Ring;
 use super::router::Router;
 use super::topology::Shard;
 use crate::outages::Topology;
 use crate::server_address::Peer;
 use cachebench_model::plan::Resize;
 use cachebench_support::threads::locked;
+use cachebench_traffic::ring::Ring;
 use cachebench_traffic::slot;
 
 /// Maximum number of cluster nodes in the map.

@@ -230,9 +230,9 @@ catalogue! {
         "peak_queries" as "queries in the worst second" => PeakQueries, Count, Lower, Mean, Keys, Application;
         /// The highest number of errors in one second of the phase.
         "peak_errors" as "errors in the worst second" => PeakErrors, Count, Lower, Mean, Errors, Requests;
-        /// The mean number of misses per second of the cache's clock, which is the usual load on a database behind the cache.
+        /// The mean number of misses per second of the cache's clock, which is the usual load on a database behind the cache. It includes those of phases in `parallel`.
         "misses_per_second" as "misses/s" => MissRate, Rate, Lower, Mean, Keys, Reads;
-        /// The highest number of misses in one second of the phase, which is the peak load on a database behind the cache.
+        /// The highest number of misses in one second of the phase, which is the peak load on a database behind the cache. It includes those of phases in `parallel`.
         "peak_misses" as "misses in the worst second" => PeakMisses, Count, Lower, Mean, Keys, Reads;
         /// The time from which the hit ratio stays at N or above, such as `80%`, until the end of the phase.
         "time_to_hit_ratio(N)" as "time to a hit ratio of N" => TimeToHitRatio(goal: f64), Seconds, Lower, Mean, Keys, Reads;

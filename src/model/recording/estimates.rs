@@ -46,10 +46,26 @@ impl Selector<'_> {
             variant.repetitions.first()?.key_share?,
             self.value(variant)?,
         );
+        if let Self::Requests(
+            scope,
+            measure @ (PhaseMeasure::PeakMisses | PhaseMeasure::PeakErrors),
+        ) = self
+        {
+            let phase = scope.phases(&variant.repetitions).next()?;
+            let peak = if measure == PhaseMeasure::PeakMisses {
+                &phase.peak_misses
+            } else {
+                &phase.peak_errors
+            };
+            let of_one_second = (PEAK_ERRORS * (value / share).sqrt()).round();
+            return Some(
+                peak.as_ref()?
+                    .error
+                    .map_or(of_one_second, |error| error as f64),
+            );
+        }
         if self.definition().unit == Unit::Count {
-            let is_peak = matches!(self, Self::Requests(_, PhaseMeasure::PeakMisses));
-            let errors = if is_peak { PEAK_ERRORS } else { 2.0 };
-            return Some((errors * (value / share).sqrt()).round());
+            return Some((2.0 * (value / share).sqrt()).round());
         }
         if let Self::Requests(scope, measure) = self
             && measure.goal().is_some()

@@ -82,7 +82,7 @@ fn messages_of_phase(phase: &mut PhaseRecord) -> impl Iterator<Item = &mut Strin
         offered_rate: _, throughput: _, latency: _, service_time: _, lateness: _, queued: _, client_threads: _, client_cpu_s: _,
         client_spin_s: _, client_delayed_s: _, client_stall_ns: _, reconnects: _, cluster: _, server_cpu_s: _, drawn: _,
         shared_core: _, unix_socket: _, steady_state: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, blocked: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
+        parallel_misses: _, peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, blocked: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
         server_busy_share: _, server_quota: _, network: _, others_cpu_share: _,
     } = phase;
     let values = replies.iter_mut().flat_map(|one| &mut one.values);

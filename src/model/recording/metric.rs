@@ -374,7 +374,7 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Unanswered => sum(&|phase| Some(phase.unanswered())),
         PhaseMeasure::Hits => Some(hits()? as f64),
         PhaseMeasure::Misses => Some(misses()? as f64),
-        PhaseMeasure::MissRate => miss_rate(single()?, misses()?),
+        PhaseMeasure::MissRate => miss_rate(scope, single()?, misses()?),
         PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields)),
         PhaseMeasure::Refills => sum(&|phase| Some(phase.refills?.sent())),
         PhaseMeasure::MadeUpRefills => made_up_share(&phases),
@@ -432,12 +432,15 @@ fn of_steady_state(scope: Scope<'_>, measure: PhaseMeasure, phase: &PhaseRecord)
     }
 }
 
-fn miss_rate(phase: &PhaseRecord, misses: u64) -> Option<f64> {
-    let elapsed_s = phase
-        .cache_timeline
-        .as_ref()
-        .map_or(phase.elapsed_s, |timeline| timeline.elapsed_s());
-    (elapsed_s > 0.0).then(|| misses as f64 / elapsed_s)
+/// The rate of a whole phase includes the misses of parallel phases, because it stands for the load on the database.
+fn miss_rate(scope: Scope<'_>, phase: &PhaseRecord, misses: u64) -> Option<f64> {
+    let parallel = if scope.space.is_none() {
+        phase.parallel_misses
+    } else {
+        0
+    };
+    let elapsed_s = phase.cache_elapsed_s();
+    (elapsed_s > 0.0).then(|| misses.saturating_add(parallel) as f64 / elapsed_s)
 }
 
 fn of_application(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {

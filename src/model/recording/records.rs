@@ -497,7 +497,10 @@ pub struct PhaseRecord {
     /// Whether the cache's time is known to be the real one, so that `timeline` of the repetition shows it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_real_clock: bool,
-    /// The second with the most misses; absent without reads, or if it is unknown.
+    /// Number of misses that the phases in `parallel` with this one had while it ran.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub parallel_misses: u64,
+    /// The second with the most misses, including those of parallel phases; absent without reads, or if it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peak_misses: Option<Peak>,
     /// The second with the most failed requests; absent if it is unknown.
@@ -686,6 +689,13 @@ pub(super) fn is_zero(count: &u64) -> bool {
 }
 
 impl PhaseRecord {
+    /// How long the phase took on the cache's clock.
+    pub fn cache_elapsed_s(&self) -> f64 {
+        self.cache_timeline
+            .as_ref()
+            .map_or(self.elapsed_s, |timeline| timeline.elapsed_s())
+    }
+
     /// The idle round trip; 0 if it was not measured.
     pub fn round_trip_s(&self) -> f64 {
         self.network.map_or(0.0, |network| network.round_trip_s)

@@ -16,3 +16,7 @@ pub const COLD: &str = "none";
 pub const TTLS: &str = "ttls";
 /// A sentence about what is in the way, if no TTL is enough.
 pub const TTL_OBSTACLE: &str = "obstacle";
+
+/// The name under which a search for a TTL notes that it has sought the [`LONGEST`] one that meets the goal, and not the shortest.
+pub const SOUGHT_TTL: &str = "sought TTL";
+pub const LONGEST: &str = "longest";

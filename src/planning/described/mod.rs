@@ -23,7 +23,6 @@ use cachebench_simulator::variants::parameters;
 use cachebench_sizing::fit::described::{Described, DescribedPattern};
 use cachebench_sizing::fit::simulation::Simulation;
 use cachebench_sizing::fit::source_notes::{Doubt, SIMULATE_SALE};
-use cachebench_support::lists::applying;
 use description::Description;
 use simulated::WorkloadSimulator;
 use streams::{Stream, Streams};
@@ -129,21 +128,11 @@ pub(crate) fn convert(
         has_unknown_sizes: stored.any(|stream| effects.shapes[stream.shape].has_unknown_size),
         caveats: caveats.into_iter().flatten().collect(),
         notes,
-        doubts: doubts(plan, wider.is_some()),
+        doubts: wider
+            .iter()
+            .map(|_| Doubt::new("another phase may need more memory", SIMULATE_SALE))
+            .collect(),
     })
-}
-
-/// The reasons for which no size can be called enough.
-fn doubts(plan: &Plan, has_wider_phase: bool) -> Vec<Doubt> {
-    let all = [
-        (has_wider_phase, "another phase may need more memory"),
-        (
-            plan.has_key_space_on_one_master(),
-            "a hash tag puts a whole key space on one master",
-        ),
-    ];
-    let doubt = |why| Doubt::new(why, SIMULATE_SALE);
-    applying(all).into_iter().map(doubt).collect()
 }
 
 /// Whether the keys are stored in one pass, and then expire together again and again.

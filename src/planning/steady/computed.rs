@@ -2,6 +2,7 @@
 
 use std::thread;
 
+use super::ages;
 use super::caches::{Cache, Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
@@ -34,6 +35,9 @@ fn traffic(cache: Cache<'_>) -> Result<SteadyTraffic, SimulateError> {
     Mode::Simulate
         .check(cache.plan)
         .map_err(SimulateError::Directive)?;
+    if !cache.plan.events.is_empty() {
+        return Err(refusal("the workload has `events`"));
+    }
     let traffic = cache
         .traffic(None, None)
         .ok_or_else(|| refusal("the workload does not generate all of its requests for keys"))?;
@@ -46,8 +50,22 @@ fn is_about_reads(metric: AnyMetric, phase: usize) -> bool {
     matches!(metric, AnyMetric::Phase(own, Part::Whole | Part::Space(_), PhaseMeasure::HitRatio | PhaseMeasure::Hits | PhaseMeasure::Misses | PhaseMeasure::MissRate) if own == phase)
 }
 
-fn is_computed(metric: AnyMetric, phase: usize) -> bool {
+/// Whether `metric` is the eviction age of all keys or of a key space.
+fn is_known_age(plan: &Plan, metric: AnyMetric) -> bool {
+    let AnyMetric::Run(RunMeasure::EvictionAge(age)) = metric else {
+        return false;
+    };
+    age.group.is_none_or(|group| {
+        plan.survival
+            .groups
+            .get(group)
+            .is_some_and(|group| ages::space_of(plan, group).is_some())
+    })
+}
+
+fn is_computed(plan: &Plan, metric: AnyMetric, phase: usize) -> bool {
     is_about_reads(metric, phase)
+        || is_known_age(plan, metric)
         || metric == AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::Errors)
         || matches!(
             metric,
@@ -73,22 +91,28 @@ pub fn answers(caches: Caches<'_>) -> bool {
         .phases
         .iter()
         .any(|phase| phase.lasts_until_steady);
-    tells_all(caches) && (is_automatic || traffic(caches.get(0)).is_ok_and(is_slow_to_simulate))
+    let plan = caches.plan();
+    let is_preferred = |traffic: SteadyTraffic| {
+        let mut expected = plan.expect.iter().flat_map(Expectation::metrics);
+        expected.all(|metric| is_about_reads(metric, traffic.phase) || is_known_age(plan, metric))
+            && (is_automatic || is_slow_to_simulate(traffic))
+    };
+    tells_all(caches) && traffic(caches.get(0)).is_ok_and(is_preferred)
 }
 
 /// Whether the caches have a steady state with all metrics that their plan names.
 pub fn tells_all(caches: Caches<'_>) -> bool {
     let plan = caches.plan();
     let has_metrics = |traffic: SteadyTraffic| {
-        let mut expected = plan.expect.iter().flat_map(Expectation::metrics);
-        !traffic.changes
-            && expected.all(|metric| is_about_reads(metric, traffic.phase))
-            && plan
-                .answer_metrics()
-                .all(|metric| is_computed(metric, traffic.phase))
+        let mut named = plan
+            .expect
+            .iter()
+            .flat_map(Expectation::metrics)
+            .chain(plan.answer_metrics());
+        !traffic.changes && named.all(|metric| is_computed(plan, metric, traffic.phase))
     };
     !is_about_a_change(plan)
-        && !plan.survival.probe
+        && !plan.asks_for_survival()
         && caches
             .settings
             .iter()
@@ -246,7 +270,7 @@ pub(crate) fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, 
     let is_checked = |expectation: &Expectation| {
         expectation
             .metrics()
-            .all(|metric| is_computed(metric, phase))
+            .all(|metric| is_computed(caches.plan(), metric, phase))
     };
     for unchecked in caches
         .plan()
@@ -421,6 +445,12 @@ fn complete(
         .reads_by_space
         .extend(reads_by_space(&plan.keys, &by_space));
     let state = state(traffic, steady, Relation::Computed);
+    if plan
+        .named_metrics()
+        .any(|metric| is_known_age(plan, metric))
+    {
+        repetition.fates = Some(Box::new(ages::record(plan, traffic, steady)));
+    }
     repetition.samples = vec![Sample {
         at_s: 0.0,
         used_memory_bytes: state.used_memory_bytes,

@@ -9,7 +9,7 @@ use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Capacity, Comparison, Side};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::size_search::{
-    AS_WRITTEN, COLD, STEADY, TTL_OBSTACLE, TTLS, UNSTEADY, WARM_UP,
+    AS_WRITTEN, COLD, LONGEST, SOUGHT_TTL, STEADY, TTL_OBSTACLE, TTLS, UNSTEADY, WARM_UP,
 };
 use cachebench_model::stats::format;
 use cachebench_support::lists::distinct;
@@ -85,14 +85,24 @@ pub(super) fn marked(run: &Run<'_>) -> Vec<(usize, String)> {
 
 pub(super) fn tell_ttls(run: &Run<'_>, subject: &Subject<'_>, cells: &[usize]) -> Option<String> {
     let name = sizes::noted(run.recording, TTLS)?;
+    let seeks_longest = sizes::noted(run.recording, SOUGHT_TTL) == Some(LONGEST);
     let cache = |index: usize| {
         run.experiment
             .label(index, |one| one.name != name && one.labels.len() > 1)
     };
     let ttl = |index: &usize| {
         let label = run.experiment.label(*index, |one| one.name == name);
-        let is_shortest_tried = (0..*index).all(|earlier| cache(earlier) != cache(*index));
-        let bound = if is_shortest_tried { " or less" } else { "" };
+        let mut beyond = if seeks_longest {
+            index + 1..run.variants.len()
+        } else {
+            0..*index
+        };
+        let is_last_tried = beyond.all(|other| cache(other) != cache(*index));
+        let bound = match (is_last_tried, seeks_longest) {
+            (false, _) => "",
+            (true, false) => " or less",
+            (true, true) => " or more",
+        };
         needed_sizes::with(
             &format!("{}{bound}", label.rsplit(' ').next().unwrap_or_default()),
             &cache(*index),
@@ -111,7 +121,12 @@ pub(super) fn tell_ttls(run: &Run<'_>, subject: &Subject<'_>, cells: &[usize]) -
         ));
     }
     let ttls: Vec<_> = cells.iter().map(ttl).collect();
-    let mut told = format!("For {goal} you need a TTL{keys} of {}.", ttls.join(", or "));
+    let ttls = ttls.join(", or ");
+    let mut told = if seeks_longest {
+        format!("The longest TTL{keys} that gives {goal} is {ttls}.")
+    } else {
+        format!("For {goal} you need a TTL{keys} of {ttls}.")
+    };
     let mut others = distinct((0..run.variants.len()).map(cache));
     others.retain(|other| cells.iter().all(|cell| cache(*cell) != *other));
     if !others.is_empty() {

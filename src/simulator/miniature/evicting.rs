@@ -3,6 +3,7 @@
 use eviction::PolicyParameters;
 use eviction::table::TunedPolicy;
 
+use super::ages::Ages;
 use super::requests::Requests;
 use super::scaled::{Scale, ScaledClass};
 use super::warming::NEAR;
@@ -12,6 +13,7 @@ use crate::setting::CacheSize;
 use cachebench_model::{Family, PolicyKind};
 use cachebench_sizing::model::Pattern;
 use cachebench_sizing::scaled_traffic::sizes;
+use cachebench_traffic::fates::Spells;
 
 /// The first attempt lasts at least so many times as long as the cache takes to fill, and for LFU so many decay times.
 const FILLS: f64 = 20.0;
@@ -20,6 +22,10 @@ const DECAYS: f64 = 16.0;
 const PERIODS: usize = 256;
 /// The miss ratios of the second quarter and the second half may differ by so much beyond chance.
 const DRIFT_MAX: f64 = 0.001;
+/// Between the middle and the end, this share of the memory may pass from some patterns to others beyond chance.
+const MIX_DRIFT_MAX: f64 = 0.02;
+/// If more does, a coarser miniature runs for so many times as long.
+const LONGER: [f64; 2] = [8.0, 64.0];
 /// The length is doubled up to this multiple of the usual requests.
 const EFFORT_MAX: f64 = 4.0;
 /// The error follows from the scatter of so many parts of the counted time. Their means are nearly independent.
@@ -41,6 +47,7 @@ pub(super) struct Evicting<'a> {
     /// The idle time at which LRU would evict, and the time in which the cache fills.
     pub(super) age_s: f64,
     pub(super) fill_s: f64,
+    pub(super) follows_ages: bool,
 }
 
 pub(super) struct Outcome {
@@ -55,13 +62,19 @@ pub(super) struct Outcome {
     pub(super) has_settled: bool,
     /// Whether the effort has allowed for less time than the policy may need.
     pub(super) is_cut_short: bool,
+    /// For each pattern, if the ages were followed.
+    pub(super) spells: Vec<Spells>,
+    has_settled_mix: bool,
 }
 
 impl Evicting<'_> {
+    fn family(&self) -> Family {
+        PolicyKind::of(self.policy.name()).family
+    }
+
     fn decay_s(&self) -> Option<f64> {
         let decay_s = 60.0 * f64::from(self.parameters.lfu_decay_time_min);
-        (PolicyKind::of(self.policy.name()).family == Family::Lfu && decay_s > 0.0)
-            .then_some(decay_s)
+        (self.family() == Family::Lfu && decay_s > 0.0).then_some(decay_s)
     }
 
     fn start(&self, scale: Scale) -> (Requests, SimulatedCache) {
@@ -112,10 +125,19 @@ impl Evicting<'_> {
             1,
         );
         let sizes = classes.iter().map(scaled).collect();
-        (
-            Requests::new(classes, sizes, clock_ms, self.age_s),
-            cache.with_expire_cycle(self.scaled_cycle(scale, clock_ms)),
-        )
+        let mut requests = Requests::new(classes, sizes, clock_ms, self.age_s);
+        let mut cache = cache.with_expire_cycle(self.scaled_cycle(scale, clock_ms));
+        if self.family() == Family::Ttl {
+            requests.store_longest_lived(&mut cache);
+        }
+        if self.follows_ages {
+            requests.ages = Some(Ages::new(
+                self.patterns.len(),
+                FILLS / 4.0 * self.age_s.max(self.fill_s),
+            ));
+            cache = cache.executing(false);
+        }
+        (requests, cache)
     }
 
     /// The expire cycle of the miniature, for whose clock a second of the cache lasts `clock_ms`.
@@ -146,7 +168,18 @@ impl Evicting<'_> {
     pub(super) fn run(&self, effort: f64) -> Outcome {
         let least_s =
             (FILLS * self.age_s.max(self.fill_s)).max(DECAYS * self.decay_s().unwrap_or(0.0));
-        let may_shrink_keys = PolicyKind::of(self.policy.name()).family != Family::SizeAware;
+        let mut outcome = self.run_for(least_s, effort);
+        for times in LONGER {
+            if !outcome.has_settled_mix {
+                outcome = self.run_for(times * least_s, effort);
+            }
+        }
+        outcome
+    }
+
+    fn run_for(&self, least_s: f64, effort: f64) -> Outcome {
+        // Whether a sample has a key with a short TTL depends on how many keys each pattern has.
+        let may_shrink_keys = !matches!(self.family(), Family::SizeAware | Family::Ttl);
         let scale = Scale::choose(
             self.patterns,
             self.age_s,
@@ -159,24 +192,29 @@ impl Evicting<'_> {
             ((least_s * requests.per_s).clamp(effort, EFFORT_MAX * effort) / PERIODS as f64).ceil();
         let period_s = each / requests.per_s;
         let reads = period_s * self.patterns.iter().map(Pattern::reads_per_s).sum::<f64>();
-        let mean =
-            |periods: &[Vec<f64>]| periods.iter().flatten().sum::<f64>() / periods.len() as f64;
-        // Two standard deviations of that mean.
         let chance = |periods: &[Vec<f64>]| {
             2.0 * (mean(periods) / scale.share / periods.len() as f64).sqrt()
         };
         let mut periods = Vec::new();
         let mut length = PERIODS;
-        let drift = loop {
-            periods.resize_with(length, || {
-                let mut misses = vec![0.0; self.patterns.len()];
-                requests.send(&mut cache, each as u64, &mut misses);
-                misses
-            });
+        let (drift, has_settled_mix) = loop {
+            let mut halfway = Vec::new();
+            for end in [length / 2, length] {
+                halfway = self.mix(&requests, &cache);
+                periods.resize_with(end, || {
+                    let mut misses = vec![0.0; self.patterns.len()];
+                    requests.send(&mut cache, each as u64, &mut misses);
+                    misses
+                });
+            }
+            let has_settled_mix =
+                is_same_mix(&halfway, &self.mix(&requests, &cache), cache.counts().keys);
             let (earlier, later) = periods[length / 4..].split_at(length / 4);
             let drift = (mean(earlier) - mean(later)).abs() - chance(earlier);
-            if drift <= DRIFT_MAX * reads || 2.0 * requests.sent as f64 > EFFORT_MAX * effort {
-                break drift;
+            if drift <= DRIFT_MAX * reads && has_settled_mix
+                || 2.0 * requests.sent as f64 > EFFORT_MAX * effort
+            {
+                break (drift, has_settled_mix);
             }
             length *= 2;
         };
@@ -195,12 +233,38 @@ impl Evicting<'_> {
             errors_per_s,
             evicted_per_s: cache.counts().evicted as f64 * weight / (length as f64 * period_s),
             near_s: (0..length / 2).find(is_near).unwrap_or(length / 2) as f64 * period_s,
-            has_settled: drift <= NEAR * reads,
+            has_settled: drift <= NEAR * reads && has_settled_mix,
+            has_settled_mix,
+            spells: Vec::new(),
             is_cut_short: least_s * requests.per_s > EFFORT_MAX * effort,
         };
-        outcome.complete(&requests, &cache);
+        outcome.complete(&mut requests, &cache);
         outcome
     }
+
+    /// The share of the used room that each pattern has.
+    fn mix(&self, requests: &Requests, cache: &SimulatedCache) -> Vec<f64> {
+        let used_bytes = cache.counts().used_bytes.max(1) as f64;
+        let mut shares = vec![0.0; self.patterns.len()];
+        for (key, bytes) in cache.stored() {
+            shares[requests.owner(key).0] += f64::from(bytes) / used_bytes;
+        }
+        shares
+    }
+}
+
+/// The mean misses of all patterns in one of the `periods`.
+fn mean(periods: &[Vec<f64>]) -> f64 {
+    periods.iter().flatten().sum::<f64>() / periods.len() as f64
+}
+
+/// Whether two mixes of a cache with so many `keys` differ by little more than chance.
+fn is_same_mix(before: &[f64], after: &[f64], keys: u64) -> bool {
+    let chance = 2.0 / (keys.max(1) as f64).sqrt();
+    before
+        .iter()
+        .zip(after)
+        .all(|(before, after)| (before - after).abs() <= MIX_DRIFT_MAX + chance)
 }
 
 /// Returns the misses per second of a pattern in these `periods`, and two standard errors of that.
@@ -222,11 +286,13 @@ fn rate_with_error(periods: &[Vec<f64>], pattern: usize, period_s: f64) -> (f64,
 
 impl Outcome {
     /// Counts the keys, and adds back what the scale has left out.
-    fn complete(&mut self, requests: &Requests, cache: &SimulatedCache) {
+    fn complete(&mut self, requests: &mut Requests, cache: &SimulatedCache) {
         for (key, _) in cache.stored() {
-            let class = &requests.classes[requests.class_of[key as usize] as usize];
-            self.keys[class.pattern] += class.weight;
+            let (pattern, weight) = requests.owner(key);
+            self.keys[pattern] += weight;
+            requests.end_spell(key, false);
         }
+        self.spells = requests.ages.take().map_or(Vec::new(), |ages| ages.spells);
         for class in &requests.classes {
             self.keys[class.pattern] += class.more_keys;
             self.misses_per_s[class.pattern] += class.more_misses_per_s;

@@ -4,6 +4,7 @@
 //! al., "Cache modeling and optimization using miniature simulations", USENIX ATC 2017). A cache that evicts nothing needs no
 //! simulation, because the formulas are exact for it.
 
+mod ages;
 mod evicting;
 mod requests;
 mod scaled;
@@ -16,12 +17,15 @@ use crate::setting::{CacheSetting, CacheSize, Policy};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::model::Pattern;
 use cachebench_sizing::predict::expired::expired_keys;
+use cachebench_traffic::fates::Spells;
 use evicting::Evicting;
 use warming::{FOREVER_S, shortest_s};
 
 /// The usual number of requests for a hit ratio within a quarter of a point, and for one within a point.
 pub const EXACT: f64 = 1.5e6;
 pub const ROUGH: f64 = 150e3;
+/// Keys count as piled up if they take this share of the memory beyond what LRU would give them.
+const PILED_SHARE: f64 = 0.1;
 
 /// A cache with its traffic. Patterns that are preloaded get no requests.
 pub struct Miniature<'a> {
@@ -32,6 +36,8 @@ pub struct Miniature<'a> {
     pub(crate) server: Option<ServerMemory>,
     pub(crate) empty_bytes: f64,
     pub(crate) cycle: Option<Cycle>,
+    /// Whether the eviction ages are wanted.
+    pub(crate) follows_ages: bool,
 }
 
 /// A warm cache.
@@ -46,6 +52,8 @@ pub struct Steady {
     pub warm_s: f64,
     pub has_settled: bool,
     is_cut_short: bool,
+    /// The idle spells of each pattern, if the ages were followed and keys are evicted.
+    pub spells: Vec<Spells>,
 }
 
 /// The keys of one pattern in a warm cache.
@@ -192,6 +200,13 @@ impl Miniature<'_> {
             };
             let warm_s = warming::warm_s(std::slice::from_ref(pattern), age_s);
             own.warm_s = own.warm_s.max(warm_s);
+            // A policy can keep far more of a pattern than LRU does, and these keys take their time to come.
+            if (own.keys - pattern.stored_keys(age_s)) * pattern.shape.memory_bytes
+                > PILED_SHARE * steady.used_bytes
+            {
+                own.warm_s = own.warm_s.max(warming::gathering_s(pattern, own.keys));
+                steady.warm_s = steady.warm_s.max(own.warm_s);
+            }
         }
         Ok(steady)
     }
@@ -235,6 +250,7 @@ impl Miniature<'_> {
             steady.has_settled = outcome.has_settled;
             steady.is_cut_short = outcome.is_cut_short;
             steady.warm_s = outcome.near_s;
+            steady.spells = outcome.spells;
         } else if self.patterns.iter().any(|pattern| {
             pattern.stored_keys(FOREVER_S) > 1.9 * pattern.stored_keys(FOREVER_S / 2.0)
                 && pattern.classes.iter().any(|class| class.deaths_per_s > 0.0)
@@ -364,6 +380,7 @@ impl Miniature<'_> {
             counts_keys,
             age_s,
             fill_s: warming::fill_s(patterns, age_s),
+            follows_ages: self.follows_ages,
         })
     }
 }
@@ -383,6 +400,7 @@ fn fitted<'a>(patterns: &'a [Pattern], policy: &str, bytes: f64) -> Option<Minia
         server: None,
         empty_bytes: 0.0,
         cycle: Some(Cycle::USUAL),
+        follows_ages: false,
     })
 }
 

@@ -1,6 +1,8 @@
 //! Draws the touches of scaled classes, and sends them to a cache.
 
+use super::ages::{Ages, Owner};
 use super::scaled::ScaledClass;
+use super::warming::FOREVER_S;
 use crate::cache::SimulatedCache;
 use crate::executor::Holder as _;
 use crate::scaled_model;
@@ -28,6 +30,8 @@ pub(super) struct Requests {
     clock_ms: f64,
     /// Until then, keys get a random part of their TTL, so that they do not expire in waves.
     staggered_s: f64,
+    /// Present if the eviction ages are wanted.
+    pub(super) ages: Option<Ages>,
 }
 
 impl Requests {
@@ -53,6 +57,7 @@ impl Requests {
             per_s: rates.iter().sum(),
             clock_ms,
             staggered_s,
+            ages: None,
         }
     }
 
@@ -71,15 +76,111 @@ impl Requests {
         for _ in 0..count {
             let place = self.next_class();
             let (touch, reads) = self.touch(place);
-            let class = &self.classes[place];
             cache.advance_to(touch.at_ms);
+            self.note_removals(cache, touch.key, false);
+            let class = &self.classes[place];
             if !cache.has(touch.key) && !touch.deletes {
                 misses[class.pattern] += reads * class.weight;
                 self.absent = [self.absent[0] + 1.0, self.absent[1] + class.weight];
             }
             scaled_model::send(cache, &touch, class.usage.commands, self.sent);
+            self.note_removals(cache, touch.key, true);
             self.sent += 1;
         }
+    }
+
+    fn now_s(&self) -> f64 {
+        self.sent as f64 / self.per_s
+    }
+
+    pub(super) fn owner(&self, key: u32) -> Owner {
+        let class = &self.classes[self.class_of[key as usize] as usize];
+        (class.pattern, class.weight)
+    }
+
+    /// Tells the ages which keys have left the cache. Before the request for `touched` is sent, these have expired. Afterwards, the others
+    /// were evicted for it.
+    #[inline]
+    fn note_removals(&mut self, cache: &mut SimulatedCache, touched: u32, is_sent: bool) {
+        if self.ages.is_none() {
+            return;
+        }
+        while let Some(key) = cache.take_evicted() {
+            self.end_spell(key, is_sent && key != touched);
+        }
+        if is_sent {
+            self.end_spell(touched, false);
+            let now_s = self.now_s();
+            if let Some(ages) = &mut self.ages
+                && cache.has(touched)
+            {
+                ages.begin_spell(touched, now_s);
+            }
+        }
+    }
+
+    pub(super) fn end_spell(&mut self, key: u32, is_evicted: bool) {
+        let owner = self.owner(key);
+        let now_s = self.now_s();
+        if let Some(ages) = &mut self.ages {
+            ages.end_spell(key, owner, now_s, is_evicted);
+        }
+    }
+
+    /// Fills an empty cache with the keys that expire last, as far as an unlimited cache would have them.
+    ///
+    /// A policy that spares these keys lets them pile up, which can take weeks. From too many of them, it gets to its steady state as
+    /// fast as it evicts.
+    pub(super) fn store_longest_lived(&mut self, cache: &mut SimulatedCache) {
+        let mut places: Vec<usize> = (0..self.classes.len()).collect();
+        places.sort_by(|a, b| {
+            self.classes[*b]
+                .usage
+                .ttl_s
+                .total_cmp(&self.classes[*a].usage.ttl_s)
+        });
+        for place in places {
+            let ScaledClass { class, usage, .. } = self.classes[place];
+            let keys = class.keys_and_misses(usage, FOREVER_S)[0];
+            for member in 0..keys.round() as u64 {
+                if cache.counts().evicted > 0 {
+                    return;
+                }
+                let key = self.class_of.len() as u32;
+                self.class_of.push(place as u32);
+                // Of keys that come and go, the stored ones are no longer in use.
+                if class.deaths_per_s == 0.0 {
+                    self.numbers.insert((place as u32, member), key);
+                }
+                let left = 1.0 - member as f64 / keys;
+                let touch = Touch {
+                    at_ms: 0,
+                    key,
+                    pattern: 0,
+                    bytes: self.size(place, member, key),
+                    ttl_ms: (left * usage.ttl_s * self.clock_ms).ceil() as u64,
+                    counts_for: None,
+                    deletes: false,
+                    stores: true,
+                    renews: false,
+                };
+                scaled_model::send(cache, &touch, usage.commands, 0);
+            }
+        }
+    }
+
+    /// The size of a `member` of the class at `place`, which has the number `key`.
+    #[inline]
+    fn size(&self, place: usize, member: u64, key: u32) -> u32 {
+        let turn = if self.classes[place].class.deaths_per_s > 0.0 {
+            key
+        } else {
+            (member as u32).wrapping_add(place as u32)
+        };
+        // The golden ratio spreads the sizes evenly over any number of keys.
+        let size =
+            (u64::from(turn.wrapping_mul(0x9e37_79b9)) * self.sizes[place].len() as u64) >> 32;
+        self.sizes[place][size as usize]
     }
 
     /// A sequence passes one key space after the other. If their keys differ in size, the eviction age rises and falls within a pass.
@@ -115,7 +216,7 @@ impl Requests {
             self.class_of.push(place as u32);
         }
         let key = *key;
-        let at_s = self.sent as f64 / self.per_s;
+        let at_s = self.now_s();
         let expires = usage.ttl_s.is_finite();
         let part = match usage.sequence_jitter {
             _ if super::warming::has_lasting_waves(usage) => 1.0,
@@ -123,19 +224,11 @@ impl Requests {
             Some(jitter) => 1.0 + jitter * (2.0 * self.unit() - 1.0),
             None => 1.0,
         };
-        // The golden ratio spreads the sizes evenly over any number of keys.
-        let turn = if class.deaths_per_s > 0.0 {
-            key
-        } else {
-            (member as u32).wrapping_add(place as u32)
-        };
-        let size =
-            (u64::from(turn.wrapping_mul(0x9e37_79b9)) * self.sizes[place].len() as u64) >> 32;
         let touch = Touch {
             at_ms: (at_s * self.clock_ms) as u64,
             key,
             pattern: 0,
-            bytes: self.sizes[place][size as usize],
+            bytes: self.size(place, member, key),
             ttl_ms: if expires {
                 (part * usage.ttl_s * self.clock_ms).ceil() as u64
             } else {

@@ -29,6 +29,7 @@ fn steady(policy: &str, room: u64, usage: Usage) -> Result<Steady, NeverSteady> 
         server: None,
         empty_bytes: 0.0,
         cycle: None,
+        follows_ages: false,
     }
     .steady(ROUGH)
 }

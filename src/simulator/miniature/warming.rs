@@ -82,6 +82,17 @@ pub(super) fn fill_s(patterns: &[Pattern], age_s: f64) -> f64 {
     })
 }
 
+/// The time in which an empty cache that evicts none of them gathers nearly so many `keys` of a pattern.
+pub(super) fn gathering_s(pattern: &Pattern, keys: f64) -> f64 {
+    let stored = |seconds| {
+        sum(std::slice::from_ref(pattern), |pattern, class| {
+            after(class, pattern.usage, seconds)[0]
+        })
+    };
+    let wanted = FILLED * keys.min(stored(FOREVER_S));
+    shortest_s(|seconds| stored(seconds) >= wanted)
+}
+
 /// The time until a pattern has all its `keys`, if so many of them are expired that this matters for a cache of `cache_bytes`; otherwise 0.
 /// Expired keys pile up only after the first TTL, about as fast as the living ones did.
 pub(super) fn expired_keys_s(pattern: &Pattern, keys: f64, cache_bytes: f64) -> f64 {

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::is_too_small;
+use super::few_keys;
 use cachebench_model::plan::{
-    KeyDistribution, KeyTraffic, Load, Members, Phase, PhaseEnd, Plan, Rate, SizeDistribution,
-    Template, Values,
+    KeyDistribution, KeyTraffic, Load, Members, Phase, PhaseEnd, Plan, Rate, Template,
 };
+use cachebench_model::server_memory::ServerMemory;
 
-/// Returns `full` with this `share` of its keys. The caller scales the rate of closed loops, which depends on the cache.
-pub(crate) fn plan(full: &Plan, share: f64) -> Plan {
+/// Returns `full` with this `share` of its keys. The caller scales the rate of closed loops, which depends on the cache. The values
+/// take that share of their memory on `server`.
+pub(crate) fn plan(full: &Plan, share: f64, server: Option<ServerMemory>) -> Plan {
     let mut plan = full.clone();
     keep_length(&mut plan.keys.name, full.keys.count);
     for space in &mut plan.keys.spaces {
@@ -19,17 +20,7 @@ pub(crate) fn plan(full: &Plan, share: f64) -> Plan {
     let borders = borders(&mut plan, share);
     ranges(&mut plan).for_each(|keys| *keys = borders[&keys.start]..borders[&keys.end]);
     plan.keys.count = borders[&full.keys.count];
-    for (space, before) in plan
-        .keys
-        .spaces
-        .iter_mut()
-        .zip(&full.keys.spaces)
-        .filter(|(space, _)| is_too_small(space))
-    {
-        let [keys, full_keys] =
-            [&space.keys, &before.keys].map(|keys| (keys.end - keys.start) as f64);
-        scale_values(&mut space.values, full_keys * share / keys);
-    }
+    few_keys::even_out(&mut plan, full, share, server);
     for (load, before) in plan
         .phases
         .iter_mut()
@@ -42,24 +33,6 @@ pub(crate) fn plan(full: &Plan, share: f64) -> Plan {
         scale_traffic(traffic, share);
     }
     plan
-}
-
-/// The number of a few keys is rounded coarsely. Their sizes make up for that, so that they take their share of the memory.
-fn scale_values(values: &mut Values, factor: f64) {
-    let Values::Sized(values) = values else {
-        return;
-    };
-    let sizes = match &mut values.sizes {
-        SizeDistribution::Fixed(size) => vec![size],
-        SizeDistribution::Uniform { min, max } => vec![min, max],
-        SizeDistribution::Lognormal { median, max, .. } => vec![median, max],
-        SizeDistribution::Histogram(buckets) => {
-            buckets.iter_mut().map(|bucket| &mut bucket.size).collect()
-        }
-    };
-    for size in sizes {
-        *size = times(*size, factor).max(1);
-    }
 }
 
 /// Pads the numbers in names to the digits that most of so many `keys` have, so that the names take as much memory.

@@ -5,6 +5,8 @@
 //! generates the requests for the other keys, so the time does not depend on the size of the workload.
 
 mod down;
+mod few_keys;
+mod peak;
 #[cfg(test)]
 mod tests;
 mod up;
@@ -34,6 +36,8 @@ const KEYS_MAX: f64 = 4.0 * FOLLOWED_KEYS_MAX;
 /// It then gets the first of these times, and up to the second if a group of keys would otherwise have too few for an error of 1 point.
 const SCALED_S: [f64; 2] = [1.0, 3.0];
 const KEYS_OF_A_GROUP: f64 = 10_000.0;
+/// A rough trial of a search gets this time.
+const ROUGH_S: f64 = 0.15;
 const KEYS_OF_A_SPACE_MIN: u64 = 10;
 /// In a smaller cache, single keys and the 16 candidates of Redis's eviction pool change the result.
 const CACHED_KEYS_MIN: f64 = 1000.0;
@@ -114,7 +118,7 @@ pub fn seconds(plan: &Plan, settings: &[CacheSetting]) -> f64 {
     if follows_keys(plan) {
         work += WORK_PER_FOLLOWED_KEY * plan.keys.count as f64;
     }
-    work * settings.len() as f64 / WORK_PER_S
+    work * settings.len() as f64 * f64::from(plan.repeat.max(1)) / WORK_PER_S
 }
 
 /// Returns the share of the keys with which so many `passes` over `plan` take a few seconds each, or 1 if all keys take no longer than
@@ -137,17 +141,33 @@ pub fn usual_share(plan: &Plan, settings: &[CacheSetting], passes: u32) -> f64 {
         .clamp(least, most);
     // Each key has its place in a few arrays, even if no request is for it.
     let wanted = wanted.min(FOLLOWED_KEYS_MAX / followed);
+    wanted
+        .log2()
+        .floor()
+        .exp2()
+        .max(least_share(plan, settings))
+        .min(1.0)
+}
+
+/// Returns a share of the keys that only shows roughly which of these caches meet a goal.
+pub(super) fn rough_share(plan: &Plan, settings: &[CacheSetting]) -> f64 {
+    let wanted = ROUGH_S / seconds(plan, settings);
+    wanted
+        .log2()
+        .floor()
+        .exp2()
+        .max(least_share(plan, settings))
+        .min(1.0)
+}
+
+/// The smallest power of two with which each master still holds enough keys.
+fn least_share(plan: &Plan, settings: &[CacheSetting]) -> f64 {
     let limits = settings
         .iter()
         .map(|setting| capacity(setting.size.reported()));
     let cached = limits
         .filter_map(|limit| nominal_rate::usual_keys_in(plan, limit))
         .min();
-    let needed = CACHED_KEYS_MIN / cached.unwrap_or(plan.keys.count) as f64;
-    wanted
-        .log2()
-        .floor()
-        .max(needed.log2().ceil())
-        .exp2()
-        .min(1.0)
+    let needed = CACHED_KEYS_MIN * plan.masters() as f64 / cached.unwrap_or(plan.keys.count) as f64;
+    needed.log2().ceil().exp2()
 }

@@ -16,6 +16,14 @@ pub(crate) fn repetition(repetition: &mut Repetition, plan: &Plan, empty_bytes: 
         for name in super::unresolved_spaces(plan) {
             phase.reads_by_space.remove(name);
         }
+        for peak in phase.peak_misses.iter_mut().chain(&mut phase.peak_errors) {
+            super::peak::scale_up(peak, share);
+        }
+        if let (Some(peak), Some(timeline)) = (&phase.peak_misses, &mut phase.cache_timeline) {
+            for interval in &mut timeline.intervals {
+                interval.peak_misses = interval.peak_misses.min((peak.count as f64 * share) as u64);
+            }
+        }
         of_phase(phase, &mut counts, &mut memory);
     }
     for sample in &mut repetition.samples {
@@ -53,10 +61,10 @@ fn of_phase<'a>(
         &mut phase.due,
         &mut phase.hits,
         &mut phase.misses,
+        &mut phase.parallel_misses,
         &mut phase.missing_fields,
     ]);
     counts.extend(phase.errors.values_mut());
-    counts.extend(phase.peak_misses.as_mut().map(|peak| &mut peak.count));
     for Reads { hits, misses } in phase
         .reads_by_space
         .values_mut()

@@ -22,7 +22,7 @@ struct Bin {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Spells {
+pub struct Spells {
     bins: Vec<Bin>,
     /// The most spells that one observation stands for.
     weight_max: u64,
@@ -39,7 +39,7 @@ fn start_s(bin: usize) -> f64 {
 impl Spells {
     /// Adds `weight` spells that were observed during these idle times.
     #[inline]
-    pub(super) fn add(&mut self, (from_us, to_us): (u64, u64), is_evicted: bool, weight: u64) {
+    pub fn add(&mut self, (from_us, to_us): (u64, u64), is_evicted: bool, weight: u64) {
         let (from, to) = (bin_of(from_us.min(to_us)), bin_of(to_us));
         if to >= self.bins.len() {
             self.bins.resize(to + 1, Bin::default());
@@ -53,7 +53,7 @@ impl Spells {
         }
     }
 
-    pub(super) fn merge(&mut self, other: &Self) {
+    pub fn merge(&mut self, other: &Self) {
         self.weight_max = self.weight_max.max(other.weight_max);
         self.bins
             .resize(self.bins.len().max(other.bins.len()), Bin::default());
@@ -64,7 +64,7 @@ impl Spells {
         }
     }
 
-    pub(super) fn estimate(&self) -> EvictionAge {
+    pub fn estimate(&self) -> EvictionAge {
         let mut age = EvictionAge::default();
         let (mut at_risk, mut present) = (0, 1.0);
         for (index, bin) in self.bins.iter().enumerate() {

@@ -13,7 +13,7 @@ mod tests;
 use std::sync::{Arc, Mutex};
 
 use crate::rng::mix;
-use ages::Spells;
+pub use ages::Spells;
 use cachebench_model::limits::{FOLLOWED_KEYS, FOLLOWED_TRACE_KEYS};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::fates::{Fate, MissCause, MissCounts};

@@ -12,9 +12,6 @@ pub(super) fn check(mode: Mode, plan: &Plan, span_of: impl Fn(&Refusal) -> Span,
     for refusal in mode.refusals(plan) {
         cx.report(span_of(&refusal), refusal.message);
     }
-    for warning in mode.warnings(plan) {
-        cx.warn(warning);
-    }
 }
 
 /// The position of the setting that is refused.

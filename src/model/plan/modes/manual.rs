@@ -52,9 +52,8 @@ mod tests {
     fn word(decision: Decision) -> &'static str {
         match decision {
             Decision::Yes => "yes",
-            Decision::As(_) => "yes*",
+            Decision::As(_) | Decision::AtNominalRate(_) => "yes*",
             Decision::Same(_) => "no effect",
-            Decision::Warns(_) => "warning",
             Decision::No(_) | Decision::Above => "refused",
         }
     }
@@ -63,9 +62,13 @@ mod tests {
     fn reasons(mode: Mode) -> String {
         let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
         for setting in settings() {
-            // Refusals and warnings give their reasons themselves.
-            let Decision::As(text) = setting.decisions[mode as usize] else {
-                continue;
+            let text = match setting.decisions[mode as usize] {
+                Decision::As(text) => text,
+                Decision::AtNominalRate(_) => {
+                    "the requests come at the `nominal_rate`; if you give none, the result names the assumed one"
+                }
+                // Refusals give their reasons themselves.
+                _ => continue,
             };
             match groups.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, names)) => names.push(setting.name),

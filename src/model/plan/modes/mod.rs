@@ -40,8 +40,9 @@ enum Decision {
     As(&'static str),
     /// The setting cannot change the result of the mode, for this reason.
     Same(&'static str),
-    /// The result is an estimate. The text follows the name of the setting in a warning, and ends with a next step.
-    Warns(&'static str),
+    /// The number of requests would depend on the speed of a server, so the mode uses the `nominal_rate`. If the workload has none, the
+    /// text says what to write instead.
+    AtNominalRate(&'static str),
     /// The text follows a clause such as "`x` cannot be simulated,", and ends with a next step.
     No(&'static str),
     /// The setting is a case of the row above, whose refusal the user gets.
@@ -96,27 +97,15 @@ impl Mode {
         self.decisions(plan).filter_map(refusal).collect()
     }
 
-    /// One sentence for each setting of `plan` that makes the result an estimate.
-    pub fn warnings(self, plan: &Plan) -> Vec<String> {
-        let mut all = Vec::new();
-        for (decision, one) in self.decisions(plan) {
-            if let Decision::Warns(text) = decision {
-                let warning = format!("{} {text}", one.setting.name);
-                all.extend((!all.contains(&warning)).then_some(warning));
-            }
+    /// Names a setting of `plan` whose requests depend on a rate of `per_s`, if the workload does not give that rate.
+    pub fn assumed_rate(self, plan: &Plan, per_s: f64) -> Option<String> {
+        if plan.has_given_rate() {
+            return None;
         }
-        all
-    }
-
-    /// That of the [`Self::warnings`] which says that the events of `plan` are left out.
-    pub fn warning_about_events(self, plan: &Plan) -> Option<String> {
-        self.decisions(plan)
-            .find_map(|(decision, used)| match decision {
-                Decision::Warns(text) if used.setting.name == table::EVENTS.name => {
-                    Some(format!("{} {text}", used.setting.name))
-                }
-                _ => None,
-            })
+        self.decisions(plan).find_map(|(decision, used)| match decision {
+            Decision::AtNominalRate(advice) => Some(format!("{} depends on the speed of a server, so {per_s:.0} requests/s were assumed; {advice}", used.subject(plan))),
+            _ => None,
+        })
     }
 
     fn decisions(self, plan: &Plan) -> impl Iterator<Item = (Decision, uses::Use)> {

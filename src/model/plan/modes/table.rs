@@ -1,7 +1,7 @@
 //! The decision of each mode on each setting. A row has them in this order: A/B test, `simulate`, `plan`, parts, search, application,
 //! memcached.
 
-use super::Decision::{self, Above, As, No, Same, Warns, Yes};
+use super::Decision::{self, Above, As, AtNominalRate, No, Same, Yes};
 use super::{At, Setting};
 
 const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
@@ -13,14 +13,13 @@ const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
 }
 
 const BY_FIRST: Decision = As("part 1 does it for all parts");
-const POOLED: Decision = As("all servers are one cache with the sum of their memory");
+const BY_MASTER: Decision = As("each master has its own keys and memory; `belady` and `--steady` take all masters for one cache");
 const RANDOM_SIZES: Decision =
     No("because only a run orders the sizes; remove it, or use `cachebench run`");
 const MERGED: Decision = As("the requests are merged by time");
 const SLICES: Decision = As(
     "they apply when each server runs the whole workload; speed is then compared in a closed loop",
 );
-const EVEN: Decision = As("Poisson arrivals are evenly spaced");
 const IN_FLIGHT: Decision = As(
     "in a closed loop, concurrent reads of a key all miss until it is written; logs keep their order",
 );
@@ -34,18 +33,9 @@ const SAME_SIZES: Decision = Same("only the sizes of values count");
 const OWN_CLOCK: Decision =
     Same("it belongs to the embedded server, which another target replaces");
 const ONE_THREAD: Decision = Same("more threads draw other requests from the same distribution");
-const ASSUMED_SHARE: Decision = Warns(
-    "gives each phase a share of the requests that depends on the server, so a rate was assumed; give each of these phases a \
-        `rate`",
-);
-const FIRST_RATE: Decision = Warns(
-    "counts as one trial with its first rate, because only a server has a highest rate; write a fixed `rate`, or use `cachebench \
-        run`",
-);
-const ASSUMED_COUNT: Decision = Warns(
-    "ends a phase after a number of requests that depends on the server, so a rate was assumed; write `count` instead, or add a \
-        `rate`",
-);
+const ASSUMED_SHARE: Decision = AtNominalRate("give each of these phases a `rate`");
+const FIRST_RATE: Decision = No("because only a server has a highest rate; write a fixed `rate`, or use `cachebench run`");
+const ASSUMED_COUNT: Decision = AtNominalRate("write `count` instead, or add a `rate`");
 const ONE_SIZE: Decision = No(
     "which cannot scale the workload to the server; run it once with `cachebench run`, write the numbers of keys from that report \
         into the workload, and remove `capacity`",
@@ -79,15 +69,9 @@ const SIZES: Decision = No(
 const APART: Decision = No(
     "because each of them describes the whole traffic; write two workloads",
 );
-const SENT_AGAIN: Decision =
-    Warns("is ignored, so no request is sent again; to measure that, use `cachebench run`");
-const NO_END: Decision = Warns(
-    "counts only the times recorded in the trace, so a run can send another number of requests; write `limit` instead, \
-        or a `speed` such as as_recorded",
-);
-const NO_REPLIES: Decision = Warns(
-    "depends on the replies of a server, so its requests are an estimate; for exact ones, plan with a trace of the run from \
-        `cachebench record`",
+const SENT_AGAIN: Decision = No("because only a client library sends a request again; remove it, or use `cachebench run`");
+const NO_END: Decision = No(
+    "because the speed of a server decides how many requests that sends; write `limit` instead, or a `speed` such as as_recorded",
 );
 const ONE_KEY: Decision = No(
     "because a simulated request has one key and no reply; remove these commands, or use `cachebench run`",
@@ -134,9 +118,8 @@ pub(super) const MEMCACHED: Setting = row(
         As(
             "the policy `lru` has its slab classes and queues; a warning names what is left out and matters",
         ),
-        Warns(
-            "uses memory in another way than Redis and Valkey, for which the nodes are chosen; to measure it, use `cachebench run`",
-        ),
+        No("whose nodes are chosen for Redis and Valkey; plan for these with --set target=embedded, or find the size of a memcached with \
+        `cachebench simulate --objective`"),
         Yes,
         Yes,
         No("whose servers use a Redis client; write a Redis server as the target"),
@@ -146,21 +129,19 @@ pub(super) const MEMCACHED: Setting = row(
 pub(super) const CLUSTER: Setting = row(
     "a cluster as the `target`",
     At::Target,
-    [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, Yes, ONLY_SHARDS],
+    [Yes, BY_MASTER, ONLY_TRAFFIC, Yes, Yes, Yes, ONLY_SHARDS],
 );
-const ONE_MASTER: Decision = Warns(
-    "puts all these keys on one master, but they are counted as if they could use the memory of all masters, so the hit ratio can be \
-        far too high; use `cachebench run`, or make the number of the key a part of the tag",
-);
+const ONE_MASTER: Decision = No("because more masters would not help these keys; make the number of the key a part of the tag, or find their size with \
+    `cachebench simulate --objective`");
 pub(super) const COMMON_TAG: Setting = row(
     "one hash tag for a whole key space",
     At::Keys,
-    [Yes, ONE_MASTER, ONE_MASTER, Yes, Yes, Above, Above],
+    [Yes, Yes, ONE_MASTER, Yes, Yes, Above, Above],
 );
 pub(super) const SHARDS: Setting = row(
     "a `target` with sharded `servers`",
     At::Target,
-    [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, Yes],
+    [Yes, BY_MASTER, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, Yes],
 );
 pub(super) const REPLICAS: Setting = row(
     "a `target` with `replicas` or Sentinels",
@@ -185,20 +166,23 @@ pub(super) const ACCESS: Setting = row(
     At::Target,
     [Yes, NO_SERVER, NO_SERVER, Yes, Yes, Yes, Yes],
 );
-pub(super) const EARLIER_KEYS: Setting = row(
-    "`clean_up` or `dbfilename`",
+pub(super) const CLEAN_UP: Setting = row(
+    "`clean_up`",
     At::Target,
     [
         As("`clean_up` is refused if only one side is a running server"),
-        Warns(
-            "can give a server keys before the first phase, but a simulated cache starts empty; write them in a phase",
-        ),
+        NO_SERVER,
         ONLY_TRAFFIC,
         BY_FIRST,
         Yes,
         Yes,
         Yes,
     ],
+);
+pub(super) const DUMP: Setting = row(
+    "`dbfilename`",
+    At::Target,
+    [Yes, No("because a simulated cache starts empty; write its keys in a phase, or use `cachebench run`"), ONLY_TRAFFIC, BY_FIRST, Yes, Yes, Yes],
 );
 pub(super) const THREADS: Setting = row(
     "`threads`",
@@ -209,9 +193,7 @@ pub(super) const THREADS: Setting = row(
         ONE_THREAD,
         As("the number is for all parts together"),
         Yes,
-        Warns(
-            "above 1 is not reached, because one thread sends the requests of all users of an `application`; remove it",
-        ),
+        No("whose users all send from one thread; remove it"),
         Yes,
     ],
 );
@@ -308,9 +290,7 @@ pub(super) const EXISTING: Setting = row(
     [
         Yes,
         No("because a simulated cache starts empty; remove `existing`, or use `cachebench run`"),
-        Warns(
-            "count as the workload describes them, not as they are on the server; for those, sample it with `cachebench capture`",
-        ),
+        No("because only the server knows them; sample it with `cachebench capture`, or remove `existing`"),
         Yes,
         Yes,
         FROM_DATABASE,
@@ -331,7 +311,7 @@ pub(super) const SPACE_VALUES: Setting = row(
         Yes,
         Yes,
         Yes,
-        Warns("is ignored, because an `application` caches pages from its database; remove it"),
+        FROM_DATABASE,
         Yes,
     ],
 );
@@ -371,7 +351,7 @@ pub(super) const SETUP: Setting = row(
     At::Phases,
     [Yes, NO_SETUP, NO_SETUP, Yes, Yes, ONLY_PAGES, Yes],
 );
-const NOT_COUNTED: Decision = Warns("is not checked; to check it, use `cachebench run`");
+const NOT_COUNTED: Decision = Same("it checks what a server has stored");
 pub(super) const KEYS_AFTER: Setting = row(
     "`keys_after`",
     At::Phases,
@@ -418,11 +398,24 @@ pub(super) const EVENTS: Setting = row(
     At::Phases,
     [
         SLICES,
-        Warns("were not simulated; use `cachebench run` for them"),
+        As("requests fail while their master is down, and slots move at once"),
         ONLY_TRAFFIC,
         BY_FIRST,
         No("because all its trials must find the same server; move them to an earlier phase"),
         As("it has events of its own"),
+        Yes,
+    ],
+);
+pub(super) const HANGING_NODES: Setting = row(
+    "the events `pause` and `partition`",
+    At::Phases,
+    [
+        SLICES,
+        No("because their effect is the time for which clients wait; write `kill` instead, or use `cachebench run`"),
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        Above,
+        Above,
         Yes,
     ],
 );
@@ -475,9 +468,7 @@ pub(super) const REPEAT: Setting = row(
     At::Target,
     [
         Yes,
-        Warns(
-            "has no effect in a simulation; for other draws, use --seed",
-        ),
+        Yes,
         ONLY_TRAFFIC,
         Yes,
         Yes,
@@ -503,7 +494,7 @@ pub(super) const STOP_IF: Setting = row(
     At::Target,
     [
         No("whose time slices are too short to judge a limit; remove it with --set 'stop_if=[]'"),
-        Warns("is not checked in a simulation; write the limits in `expect`, or use `cachebench run`"),
+        As("it is judged like `expect`, at the end of each phase"),
         ONLY_TRAFFIC,
         No("because each part sees only its own requests; write the limits in `expect`"),
         As("for all phases except the search"),
@@ -576,8 +567,8 @@ pub(super) const RATE: Setting = row(
     At::Phases,
     [
         SLICES,
-        EVEN,
-        EVEN,
+        Yes,
+        As("the mean rate counts"),
         Yes,
         As("each trial has its own"),
         Yes,
@@ -606,9 +597,7 @@ pub(super) const PIPELINE: Setting = row(
         NO_SPEED,
         Yes,
         Yes,
-        Warns(
-            "is ignored, because the users of an `application` wait for each page; raise `clients` for more requests at the same time",
-        ),
+        No("whose users wait for each page; raise `clients` for more requests at the same time"),
         Yes,
     ],
 );
@@ -621,9 +610,7 @@ pub(super) const TTL: Setting = row(
         Yes,
         Yes,
         Yes,
-        Warns(
-            "of a phase is ignored, because an `application` decides how long it keeps a page; write application: { ttl: 30s } instead",
-        ),
+        No("which decides how long it keeps a page; write application: { ttl: 30s } instead"),
         As("in whole seconds"),
     ],
 );
@@ -636,7 +623,7 @@ pub(super) const READ_FROM: Setting = row(
         ONLY_TRAFFIC,
         Yes,
         Yes,
-        Warns("is ignored, because an `application` reads from masters; remove it"),
+        No("which reads from masters; remove it"),
         No("which has no replicas; remove `read_from`"),
     ],
 );
@@ -733,7 +720,7 @@ pub(super) const TANGLED_LISTS: Setting = row(
         No(
             "because its commands do not wait for each other; write single commands, or use `cachebench run`",
         ),
-        NO_REPLIES,
+        RECORD_IT,
         Yes,
         Yes,
         ONLY_PAGES,
@@ -758,11 +745,11 @@ pub(super) const TRANSACTIONS: Setting = row(
 pub(super) const CURSOR: Setting = row(
     "`{cursor}`",
     At::Phases,
-    [Yes, ONE_KEY, NO_REPLIES, Yes, Yes, ONLY_PAGES, ONLY_REDIS],
+    [Yes, ONE_KEY, RECORD_IT, Yes, Yes, ONLY_PAGES, ONLY_REDIS],
 );
 const ONE_COMMAND: Decision = No("which writes each key with one command; lower `elements`, or use `cachebench run`");
 pub(super) const LARGE_COLLECTIONS: Setting = row("`elements` above 1,000", At::Phases, [Yes, ONE_COMMAND, ONE_COMMAND, Yes, Yes, ONLY_PAGES, ONLY_REDIS]);
-pub(super) const REPLY_VALUES: Setting = row("`check` or `count_replies`", At::Phases, [Yes, Warns("has no effect in a simulation, which has no replies; use `cachebench run`"), ONLY_TRAFFIC, Yes, Yes, ONLY_PAGES, Yes]);
+pub(super) const REPLY_VALUES: Setting = row("`check` or `count_replies`", At::Phases, [Yes, Same("a simulated cache has no wrong values"), ONLY_TRAFFIC, Yes, Yes, ONLY_PAGES, Yes]);
 pub(super) const FURTHER_KEYS: Setting = row(
     "`{key2}`",
     At::Phases,
@@ -789,7 +776,7 @@ pub(super) const REDIS_COMMANDS: Setting = row(
         ),
     ],
 );
-const SAME_SETTINGS: Decision = Warns("is not followed, so the settings of the server stay as they were; use `cachebench run`, or `compare` the settings");
+const SAME_SETTINGS: Decision = No("because the settings of a simulated cache stay as they are; `compare` the settings, or use `cachebench run`");
 pub(super) const CONFIG_COMMAND: Setting = row("CONFIG SET in `operations`", At::Phases, [Yes, SAME_SETTINGS, SAME_SETTINGS, Yes, Yes, Above, Above]);
 pub(super) const FOLLOWERS: Setting = row(
     "`on_miss` or `then`",
@@ -812,9 +799,7 @@ pub(super) const NEW_KEYS: Setting = row(
         Yes,
         Yes,
         Yes,
-        Warns(
-            "inserts the same keys in each trial of a search, so later trials overwrite them; to measure inserts, write a fixed `rate`",
-        ),
+        No("because later trials would overwrite the keys of earlier ones; to measure inserts, write a fixed `rate`"),
         Yes,
         Yes,
     ],

@@ -4,10 +4,10 @@ use super::{Setting, table as row};
 use crate::command_table::command_keys::{KnownArgument, known_arguments};
 use crate::plan::clean_up::CleanUp;
 use crate::plan::{
-    Action, Capacity, CommandOptions, FollowUpCondition, GeneratedValues, KeyChoice, Load,
-    LostReplies, MemcachedRequest, NewEachWrite, Operation, Phase, PhaseOptions, Plan, ReadFrom,
-    RecordedTrace, Servers, SizeDistribution, Speed, Survival, Threads, TraceFormat,
-    TransactionCommand, Ttl, ValueOptions, Values,
+    Action, Capacity, ClusterAction, CommandOptions, Event, FollowUpCondition, GeneratedValues,
+    KeyChoice, Load, LostReplies, MemcachedRequest, NewEachWrite, Operation, Phase, PhaseOptions,
+    Plan, ReadFrom, RecordedTrace, Servers, SizeDistribution, Speed, Survival, Threads,
+    TraceFormat, TransactionCommand, Ttl, ValueOptions, Values,
 };
 
 /// A row of the table, and whether a plan has its setting.
@@ -66,7 +66,8 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     let access = (timeouts, allowed, chosen_prefix);
     uses.always(&row::ACCESS, access);
     let has_dump = directives.iter().any(|one| one.name == "dbfilename");
-    uses.add(&row::EARLIER_KEYS, has_dump || *clean_up != CleanUp::Always);
+    uses.add(&row::CLEAN_UP, *clean_up != CleanUp::Always);
+    uses.add(&row::DUMP, has_dump);
     uses.add(&row::THREADS, matches!(threads, Threads::Fixed(2..)));
     uses.add(&row::APPLICATION, application.is_some());
     uses.add(&row::CLIENT, !client.is_plain());
@@ -93,6 +94,14 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         let of_cluster = events.iter().map(|event| event.phase);
         let mut eventful = of_cluster.chain(of_application.map(|event| event.phase));
         uses.add(&row::EVENTS, eventful.any(|phase| phase == index));
+        let lets_nodes_hang = |event: &Event| {
+            event.phase == index
+                && matches!(
+                    event.deed,
+                    ClusterAction::Pause { .. } | ClusterAction::Partition { .. }
+                )
+        };
+        uses.add(&row::HANGING_NODES, events.iter().any(lets_nodes_hang));
         uses.with(&row::TRAFFIC, plan.is_traffic_phase(index), key_traffic);
         uses.phase(plan, phase, phases.get(index + 1));
     }

@@ -96,7 +96,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, unix_socket: _, steady_state: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _, others_cpu_share: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
+        parallel_misses: _, peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
         unspecific_error: _, stalls: _, latency_by_node: _, network: _, // See `add_details` and `add_stalls`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
@@ -179,6 +179,7 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
         .into_iter()
         .chain(theirs.network)
         .reduce(Network::worse);
+    mine.parallel_misses = mine.parallel_misses.saturating_add(theirs.parallel_misses);
     mine.peak_misses = Peak::of_sum([&mine.peak_misses, &theirs.peak_misses]);
     mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
     // Like the other results of an application, see `leave_out`.

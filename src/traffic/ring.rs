@@ -3,8 +3,8 @@
 
 use md5::{Digest as _, Md5};
 
+use crate::slot;
 use cachebench_model::plan::{Hashing, KeyHash, Sharding};
-use cachebench_traffic::slot;
 
 /// The number of MD5 digests of each server. Each gives four points of the ring.
 const DIGESTS: f32 = 40.0;

@@ -1,0 +1,149 @@
+use crate::{simulate, variants};
+use cachebench_model::recording::records::{PhaseRecord, Recording};
+use cachebench_model::recording::warning::Kind;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_traces::Traces;
+
+const CLUSTER: &str = "embedded-cluster: { masters: 3 }";
+const READS: &str = "keys: uniform, on_miss: set, rate: 3000/s, for: 8s";
+
+fn simulated(yaml: &str) -> Recording {
+    let experiment = cachebench_workload::parse(yaml).unwrap();
+    let settings = variants::of_workload(&experiment, Some(ServerMemory::USUAL)).unwrap();
+    simulate(&experiment, &Traces::default(), &settings, 1.0, Vec::new()).unwrap()
+}
+
+fn last_phase(recording: &Recording) -> PhaseRecord {
+    recording.variants[0].repetitions[0]
+        .phases
+        .last()
+        .unwrap()
+        .clone()
+}
+
+/// The phase `day` of 30,000 stored keys, with these events.
+fn day(target: &str, phase: &str, events: &[&str]) -> PhaseRecord {
+    let events: Vec<_> = events
+        .iter()
+        .map(|event| format!("{{ phase: day, {event} }}"))
+        .collect();
+    let yaml = format!(
+        "target: {{ {target} }}\nkeys: 30k\nphases: [ save, {phase} ]\nevents: [ {} ]",
+        events.join(", ")
+    );
+    last_phase(&simulated(&yaml))
+}
+
+fn reads() -> String {
+    format!("read: {{ name: day, {READS} }}")
+}
+
+fn failed(phase: &PhaseRecord) -> u64 {
+    phase.errors.values().sum()
+}
+
+#[track_caller]
+fn assert_near(found: u64, expected: f64, share: f64) {
+    assert!(
+        (found as f64 - expected).abs() <= share * expected,
+        "{found} instead of {expected}"
+    );
+}
+
+/// A master has 10,000 keys and gets 1,000 reads a second, so `10,000 * (1 - exp(-seconds / 10))` of them miss.
+#[test]
+fn a_restarted_master_is_empty_for_plain_reads_and_for_commands() {
+    let commands = "mix: { name: day, keys: uniform, rate: 3000/s, for: 8s, operations: [ { send: 'GETRANGE {key} 0 9', on_miss: set } ] }";
+    for phase in [&reads(), commands] {
+        let phase = day(
+            CLUSTER,
+            phase,
+            &["at: 1s, kill: master 1", "at: 2s, restart: master 1"],
+        );
+        // It is down for a second, and refuses commands for two more.
+        assert_near(failed(&phase), 3000.0, 0.06);
+        assert_near(phase.peak_misses.unwrap().count, 952.0, 0.08);
+        assert_near(phase.misses, 3297.0, 0.05);
+    }
+}
+
+#[test]
+fn a_failover_lasts_longer_than_the_node_timeout_and_keeps_the_keys() {
+    let target = |more: &str| {
+        format!("embedded-cluster: {{ masters: 3, replicas: 1, cluster-node-timeout: 2000{more} }}")
+    };
+    let events = ["at: 1s, kill: master 1", "at: 6s, restart: master 1"];
+    let partial = day(
+        &target(", cluster-require-full-coverage: no"),
+        &reads(),
+        &events,
+    );
+    assert_near(failed(&partial), 3200.0, 0.06);
+    assert_eq!(partial.misses, 0);
+    // By default, all masters refuse requests from the moment at which they agree on the failure.
+    assert_near(
+        failed(&day(&target(""), &reads(), &events)),
+        3200.0 + 1800.0,
+        0.06,
+    );
+}
+
+#[test]
+fn a_cluster_moves_keys_with_their_slots_and_a_sharding_client_loses_them() {
+    let moved = [
+        "at: 1s, add: master 4",
+        "at: 2s, remove: master 2",
+        "at: 3s, migrate-slots: { from: master 1, to: master 3, slots: 0..1000 }",
+    ];
+    let phase = day(CLUSTER, &reads(), &moved);
+    assert_eq!((phase.misses, failed(&phase)), (0, 0));
+    let misses = |hashing: &str| {
+        let target = format!("spawn: {{ program: redis-server, servers: 3, hashing: {hashing} }}");
+        day(
+            &target,
+            "read: { name: day, keys: sequential }",
+            &["at: 0s, add: server 4"],
+        )
+        .misses
+    };
+    assert_near(misses("ketama"), 30_000.0 / 4.0, 0.2);
+    assert_near(misses("modulo"), 30_000.0 * 3.0 / 4.0, 0.03);
+}
+
+#[test]
+fn keys_with_one_hash_tag_have_the_room_of_one_master() {
+    let hits = |name: &str| {
+        let yaml = format!(
+            "target: {{ {CLUSTER} }}\nkeys: {{ name: '{name}', count: 6k }}\ncapacity: {{ keys: 9k }}\nphases: [ save, read: {{ {READS} }} ]"
+        );
+        last_phase(&simulated(&yaml)).hits
+    };
+    assert_eq!(hits("doc:{i}"), 24_000);
+    assert_near(hits("{acme}:doc:{i}"), 24_000.0 / 2.0, 0.03);
+}
+
+#[test]
+fn an_event_after_the_end_of_its_phase_spoils_the_result() {
+    let yaml = format!(
+        "target: {{ {CLUSTER} }}\nkeys: 9\nphases: [ save, pause: 1m, read ]\nevents: [ {{ phase: save, at: 9s, kill: master 1 }} ]"
+    );
+    let recording = simulated(&yaml);
+    assert!(recording.has_warning(Kind::MissedEvent));
+    assert_eq!(failed(&last_phase(&recording)), 0);
+}
+
+/// The largest of 3,600 Poisson counts with a mean of 50 is from 71 to 88 in 999 of 1,000 hours.
+#[test]
+fn random_arrivals_have_peaks_and_parallel_phases_add_up() {
+    let random = last_phase(&simulated(
+        "keys: 1M\nphases: [ read: { keys: uniform, rate: { poisson: 50/s }, for: 1h } ]",
+    ));
+    assert!((71..=88).contains(&random.peak_misses.unwrap().count));
+    let phases =
+        "read: { name: job, rate: 300/s, for: 5s }, read: { name: day, rate: 100/s, for: 10s }";
+    let day = last_phase(&simulated(&format!(
+        "keys: 1M\nphases: [ parallel: [ {phases} ] ]"
+    )));
+    assert_near(day.peak_misses.unwrap().count, 400.0, 0.01);
+    assert_eq!((day.misses, day.parallel_misses), (1000, 1500));
+}
