@@ -337,8 +337,6 @@ pub fn planning(data: &[u8]) {
                 given: Given::default(),
                 server: ServerMemory::Redis88,
                 convert: |_, _, _, _| None,
-                replay: cachebench_simulator::scaled_model::misses,
-                miniature: cachebench_simulator::miniature::misses_per_s,
                 options: &|_| PatternOptions::default(),
             };
             let request = PlanRequest {

@@ -1,7 +1,8 @@
 //! Knows the newest committed version of each row, and so which pages are stale and which queries were unnecessary.
 
-use std::collections::HashMap;
 use std::time::{Duration, Instant};
+
+use foldhash::HashMap;
 
 /// Maximum number of rows whose versions are known. Further rows are not observed.
 const ROWS_MAX: usize = 1 << 20;
@@ -40,7 +41,7 @@ impl Commit {
 
 impl RowVersions {
     pub(super) fn new(ttl: Duration) -> Self {
-        let rows = HashMap::new();
+        let rows = HashMap::default();
         Self { rows, ttl }
     }
 

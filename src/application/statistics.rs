@@ -2,7 +2,7 @@
 //!
 //! Queries go on when their requests have given up, so they are counted here and not with the requests.
 
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
@@ -181,23 +181,22 @@ impl Statistics {
     /// Counts a page view on the application server `server`. `stale` has the age of the change that the page lacks,
     /// and the time of the view.
     pub(super) fn viewed(&self, server: usize, tier: Tier, stale: Option<(Duration, Instant)>) {
-        let mut state = self.lock();
-        let phase = &mut state.phase;
-        if let Some(server) = phase.servers.get_mut(server) {
-            server.views += 1;
-            match tier {
-                Tier::Local => server.local_hits += 1,
-                Tier::Shared => server.shared_hits += 1,
-                Tier::Database => server.misses += 1,
-            }
-        }
-        if let Some((age, now)) = stale {
-            phase.stale_reads += 1;
-            phase
-                .timeline
-                .change(now, |interval| interval.stale_reads += 1);
-            phase.stale_age.saturating_record(nanoseconds(age));
-        }
+        self.lock().phase.viewed(server, tier, stale);
+    }
+
+    /// Like [`Self::viewed`] without a lock, for a simulation.
+    #[inline]
+    pub(super) fn viewed_alone(
+        &mut self,
+        server: usize,
+        tier: Tier,
+        stale: Option<(Duration, Instant)>,
+    ) {
+        self.state
+            .get_mut()
+            .unwrap_or_else(PoisonError::into_inner)
+            .phase
+            .viewed(server, tier, stale);
     }
 
     /// Counts a command that the cache server did not answer in time or rejected.
@@ -217,6 +216,24 @@ impl Statistics {
 }
 
 impl PhaseStatistics {
+    #[inline]
+    fn viewed(&mut self, server: usize, tier: Tier, stale: Option<(Duration, Instant)>) {
+        if let Some(server) = self.servers.get_mut(server) {
+            server.views += 1;
+            match tier {
+                Tier::Local => server.local_hits += 1,
+                Tier::Shared => server.shared_hits += 1,
+                Tier::Database => server.misses += 1,
+            }
+        }
+        if let Some((age, now)) = stale {
+            self.stale_reads += 1;
+            self.timeline
+                .change(now, |interval| interval.stale_reads += 1);
+            self.stale_age.saturating_record(nanoseconds(age));
+        }
+    }
+
     fn new(servers: usize, now: Instant) -> Result<Self, CreationError> {
         let histogram = || Histogram::new_with_bounds(1, TIME_MAX_NS, 3);
         Ok(Self {

@@ -1,5 +1,6 @@
 //! The users of an application in one phase: when they send which request, and what they count. Runs and simulations share this.
 
+use std::collections::VecDeque;
 use std::io;
 
 use super::server::Failure;
@@ -13,6 +14,9 @@ use cachebench_traffic::Stream;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 use cachebench_traffic::rng::{below, mix};
+
+/// At least so many requests are drawn before they are sent.
+const AHEAD: usize = 12;
 
 /// The name of errors that the database explains.
 const DATABASE: &[u8] = b"database";
@@ -35,6 +39,8 @@ pub(super) struct Users<'a> {
     pub(super) schedule: Schedule,
     pub(super) counters: WorkerCounters,
     requests: RegeneratedRequests,
+    /// The next keys with their operations. Drawing many at once lets the processor load their memory together.
+    drawn: VecDeque<(u64, usize)>,
     balancer: Balancer,
     objective_ns: u64,
     /// The number of requests that were answered within the objective.
@@ -63,6 +69,7 @@ impl<'a> Users<'a> {
             schedule,
             counters,
             requests: RegeneratedRequests::of(traffic, &[u64::MAX]),
+            drawn: VecDeque::new(),
             balancer: Balancer::new(settings.balance, traffic, settings.servers as usize),
             objective_ns: nanoseconds(settings.objective),
             in_time: 0,
@@ -75,6 +82,19 @@ impl<'a> Users<'a> {
     #[inline]
     pub(super) fn are_busy(&self) -> bool {
         self.waiting >= u64::from(self.load.clients.max(1))
+    }
+
+    fn draw(&mut self) {
+        for _ in 0..4 * AHEAD {
+            let key = self.requests.next().map_or(0, |(key, _)| key);
+            self.drawn.push_back((key, self.requests.operation()));
+        }
+    }
+
+    /// The key of a request that is sent soon.
+    #[inline]
+    pub(super) fn coming_key(&self) -> Option<u64> {
+        Some(self.drawn.get(AHEAD - 1)?.0)
     }
 
     /// Sends the next request, if its time has come and a client is free.
@@ -92,8 +112,10 @@ impl<'a> Users<'a> {
         };
         self.counters.sent(due_ns, self.full_since_ns, now_ns);
         self.waiting += 1;
-        let key = self.requests.next().map_or(0, |(key, _)| key);
-        let operation = self.requests.operation();
+        if self.drawn.len() <= AHEAD {
+            self.draw();
+        }
+        let (key, operation) = self.drawn.pop_front()?;
         let effect = self
             .load
             .operations

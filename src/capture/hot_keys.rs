@@ -9,7 +9,7 @@ use super::server::GROUP_KEYS_MAX;
 use super::topology::{Topology, without_advice};
 use cachebench_loadgen::resp::value::Value;
 use cachebench_model::command_table::Command;
-use cachebench_sizing::sample::capture::HotKey;
+use cachebench_model::key_use::HotKey;
 use cachebench_targets::TargetError;
 use cachebench_traces::key_uses::key_uses;
 use cachebench_traces::reduce::lines::StoredNames;

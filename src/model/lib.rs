@@ -6,6 +6,7 @@ pub mod expired_keys;
 pub mod host;
 mod implied_survival;
 pub mod key_contents;
+pub mod key_use;
 pub mod limits;
 pub mod plan;
 pub mod reactions;

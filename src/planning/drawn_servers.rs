@@ -218,8 +218,6 @@ fn sources(capture: &Capture) -> Sources<'_> {
         given: Given::default(),
         server: ServerMemory::USUAL,
         convert: |_, _, _, _| None,
-        replay: cachebench_simulator::scaled_model::misses,
-        miniature: cachebench_simulator::miniature::misses_per_s,
         options: &|_| PatternOptions::default(),
     }
 }

@@ -1,10 +1,10 @@
 //! Collects the figures for a plan without a source of keys, from the options and from outputs of INFO.
 
 use cachebench_capture::saved::Saved;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::fit::evidence::Given;
 use cachebench_sizing::order::from_figures::{Figures, Flaw};
-use cachebench_sizing::policy::Policy;
 use cachebench_support::input::BadInput;
 
 /// The options come before what a server has said.

@@ -4,6 +4,7 @@ use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
 use super::{contents, described, figures, log, sizes};
 use crate::workload_writer::{collections, names::words};
+use cachebench_formulas::key_growth::KeyGrowth;
 use cachebench_model::plan::Dimension;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::modes::Mode;
@@ -15,7 +16,6 @@ use cachebench_sizing::error::SizingError;
 use cachebench_sizing::fit::described::Described;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources, server_kind};
 use cachebench_sizing::fit::source_notes::Doubt;
-use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::log::Log;
 use cachebench_sizing::log::growth;
 use cachebench_sizing::predict::outlook::Outlook;
@@ -335,8 +335,6 @@ impl Loaded {
             given: self.given.clone(),
             server: self.server,
             convert: collections::converted,
-            replay: cachebench_simulator::scaled_model::misses,
-            miniature: cachebench_simulator::miniature::misses_per_s,
             options,
         }
     }

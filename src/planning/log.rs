@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use super::patterns::Groups;
 use cachebench_capture::names;
+use cachebench_model::key_use::KeyUse;
 use cachebench_model::plan::{Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::{LogFindings, for_each_command_use, for_each_use};
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::log::Log;
-use cachebench_sizing::log::touches::{KeyUse, TouchCollector};
+use cachebench_sizing::log::touches::TouchCollector;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use embedded_server::text::glob;
 
+use cachebench_formulas::key_growth::KeyGrowth;
 use cachebench_model::plan::{NewTtl, RecordedTrace, Ttl};
 use cachebench_sizing::fit::evidence::PatternOptions;
-use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::sample::capture::{Capture, largest};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;

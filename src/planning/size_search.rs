@@ -122,7 +122,11 @@ pub fn search(
             continue;
         }
         let least = least.map_err(BadInput::from)?;
-        let mut sizes: Vec<Capacity> = curve(&least).into_iter().map(unit).collect();
+        let mut sizes: Vec<Capacity> =
+            curve(&least, search.final_share.is_some_and(|share| share < 1.0))
+                .into_iter()
+                .map(unit)
+                .collect();
         // Half of a small size can be less than the empty server needs.
         let empty_bytes = method
             .server
@@ -179,11 +183,14 @@ fn reported(
 }
 
 /// Returns the sizes that were found, and after them a smaller and a larger one, which show what memory is worth there.
-fn curve(least: &[Option<u64>]) -> Vec<u64> {
+/// Several sizes show that too, which is enough if the workload is so large that it `is_scaled`.
+fn curve(least: &[Option<u64>], is_scaled: bool) -> Vec<u64> {
     let mut sizes = Vec::from_iter(least.iter().flatten().copied());
     sizes.sort_unstable();
     sizes.dedup();
-    if let Some((&first, &last)) = sizes.first().zip(sizes.last()) {
+    if let Some((&first, &last)) = sizes.first().zip(sizes.last())
+        && (first == last || !is_scaled)
+    {
         sizes.extend([first.div_ceil(2), last.saturating_mul(2)]);
     }
     sizes

@@ -281,17 +281,17 @@ mod tests {
         assert_eq!(found("", "day.misses_per_second <= 800/s"), ["ttl 25s"]);
     }
 
-    /// With a TTL of 25 s, a fifth of the keys is stored. Up to a tenth more have expired, and were not found yet.
+    /// 22 MiB hold about 16,000 values of 1,200 bytes, as many as a TTL of 19 s stores. Up to a tenth of them have expired, and were not found yet.
     #[test]
     fn a_limit_gives_the_longest_ttl_and_both_kinds_of_goals_the_shortest() {
-        let cache = "capacity: { keys: 20k }";
+        let cache = "values: 1200b\ncapacity: 22mb";
         let longest = found(cache, "server.evicted_keys == 0");
         let seconds: f64 = longest[0]
             .trim_start_matches("ttl ")
             .trim_end_matches('s')
             .parse()
             .unwrap();
-        assert!((21.0..=25.0).contains(&seconds), "{longest:?}");
+        assert!((16.0..=19.0).contains(&seconds), "{longest:?}");
         assert_eq!(
             found(
                 cache,

@@ -11,9 +11,9 @@ use super::plan_steps::PlanSteps;
 use super::reading::{executes, has_log};
 use super::request::{KEEP, Kind, Request};
 use super::value_sizes::ValueSizes;
+use cachebench_model::key_use::{Action, KeyUse};
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::log::touches::{Action, KeyUse};
 use cachebench_traces::Traces;
 use cachebench_traffic::slot;
 

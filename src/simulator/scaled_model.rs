@@ -6,9 +6,13 @@ use super::cache::SimulatedCache;
 use super::executor::Holder as _;
 use super::request::{Accesses, Kind, Request, ttl};
 use super::setting::{CacheSize, Policy};
-use cachebench_sizing::model::Commands;
-use cachebench_sizing::scaled_traffic::{ScaledTraffic, Touch};
+use cachebench_formulas::Commands;
+use cachebench_formulas::scaled_traffic::{ScaledTraffic, Touch};
 use cachebench_traffic::rng::mix;
+
+pub fn can_simulate(policy: &cachebench_formulas::policy::Policy) -> bool {
+    matches!(Policy::named(&policy.0), Ok(Policy::Eviction(_)))
+}
 
 /// Returns the misses of each pattern, or `None` for a policy that must know the future.
 pub fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {

@@ -18,6 +18,7 @@ pub enum Fit {
 /// The candidates of one cache that are still in question.
 #[derive(Debug, Clone)]
 pub struct Bracket {
+    candidates: usize,
     /// Their places among all candidates. The one after them is not too early.
     open: Range<usize>,
     /// The first place so far that meets the goal.
@@ -29,10 +30,20 @@ pub struct Bracket {
 impl Bracket {
     pub fn new(candidates: usize, near: Option<usize>) -> Self {
         Self {
+            candidates,
             open: 0..candidates,
             found: None,
             near: near.map(|place| (place, FIRST_STEP)),
         }
+    }
+
+    /// The place at which the answer is expected, as far as that is known. It is the last one if nothing is.
+    pub fn guess(&self) -> usize {
+        let place = match self.near {
+            Some((place, _)) if self.open.contains(&place) => place,
+            _ => self.open.end,
+        };
+        place.min(self.candidates - 1)
     }
 
     /// The first place that is not too early, which is the number of candidates if all are.

@@ -1,7 +1,8 @@
 //! Searches for the smallest cache that meets an objective.
 
 use cachebench_model::plan::Experiment;
-use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::following::{Following, SurvivalSource};
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation, Side};
 
 use super::miniature::warming::MARGIN;
@@ -166,25 +167,59 @@ impl<'a> Search<'a> {
     /// enough too. It is `None` if no size is, or if a warm server's log says too little about it.
     pub fn sizes(&mut self) -> Result<Vec<Option<u64>>, SimulateError> {
         let sizes = self.candidates()?;
-        loop {
-            let found = self.bisect(&sizes)?;
-            let largest = sizes.last().copied().unwrap_or(1);
-            let sized = found
-                .iter()
-                .enumerate()
-                .filter_map(|(variant, size)| Some(self.probe(variant, (*size)?)));
-            let mut probes: Vec<_> = sized.collect();
-            let has_grown = if probes.is_empty() {
-                // That no size is enough must not be the fault of the warm-up.
-                probes.extend((0..found.len()).map(|variant| self.probe(variant, largest)));
-                self.warm(&probes, LONGEST_WARM_UPS, GROWTH_MAX)
-            } else {
-                self.warm(&probes, MARGIN, f64::INFINITY)
-            };
-            if !has_grown {
-                return Ok(found);
+        let mut brackets = vec![Bracket::new(sizes.len(), None); self.settings.len()];
+        let scales = self.share.is_none() && self.usual_share(&sizes, &brackets) < 1.0;
+        // Rough trials only show where to look. Both ends of the final bracket have the precision of the answer.
+        let efforts: &[f64] = if self.is_computed || scales {
+            &[ROUGH, EXACT]
+        } else {
+            &[EXACT]
+        };
+        let mut found = Vec::new();
+        for effort in efforts {
+            loop {
+                if scales && *effort == EXACT {
+                    self.final_share = Some(self.usual_share(&sizes, &brackets));
+                }
+                self.narrow(&sizes, &mut brackets, *effort)?;
+                found = brackets
+                    .iter()
+                    .map(|bracket| Some(sizes[bracket.found?]))
+                    .collect();
+                for bracket in &mut brackets {
+                    *bracket = Bracket::new(sizes.len(), Some(bracket.guess()));
+                }
+                if !self.warm_for(&found, sizes.last().copied().unwrap_or(1)) {
+                    break;
+                }
             }
         }
+        Ok(found)
+    }
+
+    /// Lengthens the warm-up for the sizes that were `found`, and returns whether it has grown.
+    fn warm_for(&mut self, found: &[Option<u64>], largest: u64) -> bool {
+        let sized = found
+            .iter()
+            .enumerate()
+            .filter_map(|(variant, size)| Some(self.probe(variant, (*size)?)));
+        let mut probes: Vec<_> = sized.collect();
+        if !probes.is_empty() {
+            return self.warm(&probes, MARGIN, f64::INFINITY);
+        }
+        // That no size is enough must not be the fault of the warm-up.
+        probes.extend((0..found.len()).map(|variant| self.probe(variant, largest)));
+        self.warm(&probes, LONGEST_WARM_UPS, GROWTH_MAX)
+    }
+
+    /// The share of the keys with which the sizes that `brackets` expect are simulated.
+    fn usual_share(&self, sizes: &[u64], brackets: &[Bracket]) -> f64 {
+        let probes = brackets
+            .iter()
+            .enumerate()
+            .map(|(variant, bracket)| self.probe(variant, sizes[bracket.guess()]));
+        let (trial, settings) = with_caches(self.written, self.plan(), &probes.collect::<Vec<_>>());
+        usual_share(trial.first(), &settings, PASSES)
     }
 
     fn candidates(&self) -> Result<Vec<u64>, SimulateError> {
@@ -238,34 +273,6 @@ impl<'a> Search<'a> {
         warm_up.requests() > before
     }
 
-    /// Rough trials only show where to look. Both ends of the final bracket have the precision of the answer.
-    fn bisect(&mut self, sizes: &[u64]) -> Result<Vec<Option<u64>>, SimulateError> {
-        let mut brackets = vec![Bracket::new(sizes.len(), None); self.settings.len()];
-        let place = |bracket: &Bracket| bracket.border().min(sizes.len() - 1);
-        let share_for = |search: &Self, brackets: &[Bracket]| {
-            let probes = brackets
-                .iter()
-                .enumerate()
-                .map(|(variant, bracket)| search.probe(variant, sizes[place(bracket)]));
-            let (trial, settings) =
-                with_caches(search.written, search.plan(), &probes.collect::<Vec<_>>());
-            usual_share(trial.first(), &settings, PASSES)
-        };
-        self.final_share = self.share;
-        if self.is_computed || self.share.is_none() && share_for(self, &brackets) < 1.0 {
-            self.narrow(sizes, &mut brackets, ROUGH)?;
-            self.final_share = Some(share_for(self, &brackets));
-            for bracket in &mut brackets {
-                *bracket = Bracket::new(sizes.len(), Some(place(bracket)));
-            }
-        }
-        self.narrow(sizes, &mut brackets, EXACT)?;
-        Ok(brackets
-            .iter()
-            .map(|bracket| Some(sizes[bracket.found?]))
-            .collect())
-    }
-
     fn narrow(
         &self,
         sizes: &[u64],
@@ -282,14 +289,19 @@ impl<'a> Search<'a> {
                 .iter()
                 .map(|(variant, place)| self.probe(*variant, sizes[*place]))
                 .collect();
-            let (trial, settings) = with_caches(self.written, self.plan(), &probes);
+            let (mut trial, settings) = with_caches(self.written, self.plan(), &probes);
+            trial.plans_mut().for_each(follow_no_keys);
             let progress = |share: f64| step(((pass + share) / passes).min(1.0));
             let recording = if self.is_computed {
                 self.steady_states.recording(&trial, &settings, effort)
             } else {
-                let share = self
-                    .final_share
-                    .unwrap_or_else(|| rough_share(trial.first(), &settings));
+                let share = self.final_share.unwrap_or_else(|| {
+                    if effort == ROUGH {
+                        rough_share(trial.first(), &settings)
+                    } else {
+                        1.0
+                    }
+                });
                 with_progress(&trial, self.traces, &settings, share, Vec::new(), &progress)
             };
             progress(1.0);
@@ -318,6 +330,19 @@ impl<'a> Search<'a> {
             CacheSize::Keys(_) | CacheSize::Unlimited => CacheSize::Keys(amount),
         };
         (variant, CacheSetting { size, ..setting })
+    }
+}
+
+/// Saves the time for following each key to its fate, unless an objective needs that. A trial shows nothing else.
+fn follow_no_keys(plan: &mut Plan) {
+    let mut metrics = plan.expect.iter().flat_map(Expectation::metrics);
+    if metrics.all(|metric| !matches!(metric.definition().topic, Topic::Survival | Topic::Fate)) {
+        plan.answer.clear();
+        plan.survival.probe = false;
+        plan.following = Following {
+            source: SurvivalSource::Declined,
+            ..Following::default()
+        };
     }
 }
 

@@ -5,11 +5,11 @@ use super::miniature::Miniature;
 use super::setting::{CacheSetting, CacheSize};
 use super::variants::expire_cycle;
 use super::{empty_bytes, room_for_keys, to_recording};
+use cachebench_formulas::Pattern;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::model::Pattern;
 
 /// The miniature of the cache of `plan`, whose keys take as much memory as on `server`.
 pub fn miniature<'a>(

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::advice::ServerKind;
 use super::answer::Estimate;
 use super::answer::{Answer, Curve, Order};
-use super::key_growth::KeyGrowth;
+use cachebench_formulas::key_growth::KeyGrowth;
 
 /// The answer to the question how much cache is needed for more traffic.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

@@ -18,16 +18,12 @@ pub mod fit;
     reason = "only tests use it"
 )]
 pub mod fixture;
-pub mod key_growth;
 pub mod log;
 mod miss_curve;
-pub mod model;
 pub mod monitoring;
 pub mod order;
-pub mod policy;
 mod popularity;
 pub mod predict;
 pub mod sample;
-pub mod scaled_traffic;
 pub mod watch;
 pub mod words;

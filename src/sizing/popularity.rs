@@ -1,6 +1,6 @@
 //! How evenly requests and their network traffic spread over the masters of a cluster.
 
-use crate::model::members::sorted;
+use cachebench_formulas::members::sorted;
 use std::collections::BTreeMap;
 
 /// Number of the busiest pieces that are placed on masters one by one. All other requests are assumed to spread evenly.

@@ -233,6 +233,7 @@ const PURE: &[&str] = &[
     "model::recording::metric",
     "model::recording::records",
     "model::recording::provenance",
+    "formulas",
     "sizing",
 ];
 

@@ -87,6 +87,7 @@ impl<'a> Caches<'a> {
     }
 
     /// Makes room for the pages with numbers below `count`.
+    #[inline]
     pub(super) fn grow_to(&mut self, count: usize) {
         for key in self.shared.len()..count {
             let master = match self.masters.len() {
@@ -98,6 +99,11 @@ impl<'a> Caches<'a> {
                 ..Cached::default()
             });
         }
+    }
+
+    #[inline]
+    pub(super) fn prefetch(&self, key: u64) {
+        eviction::prefetch::prefetch(self.shared.as_ptr().wrapping_add(key as usize));
     }
 
     /// Whether the page `key` has a master that answers.

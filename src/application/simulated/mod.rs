@@ -172,6 +172,9 @@ impl<'a> Simulation<'a> {
                 clients.free_at_ns.as_mut().map(BinaryHeap::pop);
                 clients.users.waiting -= 1;
             } else if let Some(request) = clients.users.send(next_ns) {
+                if let Some(key) = clients.users.coming_key() {
+                    self.servers.caches.prefetch(key);
+                }
                 if let Some(answer) = self.servers.receive(request) {
                     clients.count(&answer, next_ns);
                 }

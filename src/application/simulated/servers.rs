@@ -41,6 +41,7 @@ pub(super) struct Servers<'a> {
     timeout_ns: u64,
     pub(super) caches: Caches<'a>,
     database: Database,
+    /// It ends with the last row that was changed.
     rows: Vec<Row>,
     pub(super) statistics: Statistics,
     pub(super) waiting: Waiting,
@@ -90,15 +91,17 @@ impl<'a> Servers<'a> {
         self.origin + Duration::from_nanos(self.now_ns)
     }
 
+    #[inline]
+    fn row(&self, key: u32) -> Row {
+        self.rows.get(key as usize).copied().unwrap_or_default()
+    }
+
     /// Returns the answer if a cache has it.
     #[inline]
     pub(super) fn receive(&mut self, request: Request) -> Option<Answer> {
         let (key, server) = (request.key as u32, request.server);
-        if self.rows.len() <= key as usize {
-            self.rows.resize(key as usize + 1, Row::default());
-            self.caches.grow_to(self.rows.len());
-        }
-        let newest = self.rows[key as usize].version;
+        self.caches.grow_to(key as usize + 1);
+        let newest = self.row(key).version;
         if request.is_update {
             let ticket = self.waiting.add(request, newest);
             self.ask(key, server, Purpose::Update, ticket);
@@ -129,11 +132,12 @@ impl<'a> Servers<'a> {
     fn count_view(&mut self, request: &Request, tier: Tier, is_stale: bool) {
         let stale = is_stale.then(|| {
             (
-                Duration::from_nanos(self.now_ns - self.rows[request.key as usize].changed_ns),
+                Duration::from_nanos(self.now_ns - self.row(request.key as u32).changed_ns),
                 self.instant(),
             )
         });
-        self.statistics.viewed(request.server as usize, tier, stale);
+        self.statistics
+            .viewed_alone(request.server as usize, tier, stale);
     }
 
     /// Lets the request with this `ticket` join a query for its page, or starts one.
@@ -146,7 +150,9 @@ impl<'a> Servers<'a> {
         };
         match self.shared_queries.get(&(key, among)) {
             Some(&number)
-                if purpose == Purpose::Locked || self.is_current(&self.database[number]) =>
+                if purpose == Purpose::Locked
+                    || self.rows.is_empty()
+                    || self.is_current(&self.database[number]) =>
             {
                 self.waiting
                     .join(&mut self.database[number].waiters, ticket);
@@ -182,8 +188,7 @@ impl<'a> Servers<'a> {
 
     fn start_queries(&mut self, server: u32) {
         while let Some(number) = self.database.start_next(server, self.now_ns) {
-            let query = &mut self.database[number];
-            query.version = self.rows[query.key as usize].version;
+            self.database[number].version = self.row(self.database[number].key).version;
         }
     }
 
@@ -199,7 +204,7 @@ impl<'a> Servers<'a> {
 
     /// Whether the server of `query` has heard of no change of its row since it asked.
     fn is_current(&self, query: &Query) -> bool {
-        self.rows[query.key as usize].changed_ns <= query.asked_ns
+        self.row(query.key).changed_ns <= query.asked_ns
             || self.settings.on_write == OnWrite::Nothing
             || self.settings.cache != CachePlace::Near
                 && self
@@ -244,8 +249,11 @@ impl<'a> Servers<'a> {
             ..
         }: &Query,
     ) {
+        self.rows
+            .resize(self.rows.len().max(key as usize + 1), Row::default());
         let row = &mut self.rows[key as usize];
-        (row.version, row.changed_ns) = (row.version + 1, self.now_ns);
+        row.version += 1;
+        row.changed_ns = self.now_ns;
         let version = row.version;
         self.statistics
             .updated(key.into(), Some(version.into()), self.instant());

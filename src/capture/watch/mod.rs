@@ -13,10 +13,10 @@ use std::time::{Duration, Instant};
 
 use crate::topology::{Topology, without_advice};
 use crate::{CaptureError, names};
+use cachebench_formulas::policy::Policy;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
-use cachebench_sizing::policy::Policy;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_sizing::sample::watch::record::{Poll, Segment, Watch};
 use servers::{Found, Naming, Selection, Servers};

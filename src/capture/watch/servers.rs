@@ -10,8 +10,8 @@ use super::tracker::{Details, Evictions, Keys, Recency, Tracker};
 use crate::node::{Node, Question, Reads};
 use crate::topology::Topology;
 use crate::{CaptureError, info, key_memory};
+use cachebench_formulas::policy::Policy;
 use cachebench_loadgen::server_address::Peer;
-use cachebench_sizing::policy::Policy;
 use cachebench_sizing::sample::watch::record::{AccessSource, Lookups, Poll};
 use cachebench_targets::{Info, product};
 

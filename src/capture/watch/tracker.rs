@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::counts::SIGMAS;
-use cachebench_sizing::policy::Policy;
 use cachebench_sizing::sample::watch::record::{Access, KeyState, Poll};
 
 /// Idle times are whole seconds of a clock that lags by up to 0.1 s, and replies take time too.

@@ -10,7 +10,7 @@ use cachebench_support::mask;
 
 /// The behaviour of this program. Raise it when the same workload and seed give other exact results by design, so that gates measure
 /// older baselines again. If results on a real server change too, add the change to `gate::behaviour`.
-pub const BEHAVIOUR: u32 = 16;
+pub const BEHAVIOUR: u32 = 17;
 
 /// The number of digits of a commit in reports.
 const SHORT_COMMIT: usize = 12;

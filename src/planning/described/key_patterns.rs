@@ -4,11 +4,11 @@ use super::streams::{Stream, Streams};
 use super::usage;
 use crate::patterns::PatternRules;
 use cachebench_capture::names::crowded_slots;
+use cachebench_formulas::Class;
+use cachebench_formulas::key_growth::KeyGrowth;
 use cachebench_model::plan::{KeyDistribution, Members, Plan, Template, Ttl};
 use cachebench_simulator::key_effects::KeyEffects;
 use cachebench_sizing::fit::described::DescribedPattern;
-use cachebench_sizing::key_growth::KeyGrowth;
-use cachebench_sizing::model::Class;
 use cachebench_traffic::ValueGenerator;
 
 /// So many keys of a stream stand for its sizes, and for its names.

@@ -4,7 +4,6 @@ mod description;
 mod key_patterns;
 mod leftovers;
 pub(crate) mod ranks;
-mod simulated;
 mod stages;
 pub(crate) mod steady_traffic;
 mod streams;
@@ -15,17 +14,21 @@ mod usage;
 use std::rc::Rc;
 
 use crate::patterns::PatternRules;
+use cachebench_model::plan::{Action, KeyChoice, KeyDistribution, Load};
 use cachebench_model::plan::{Plan, Rate, Ttl};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_simulator::buffered_replies;
+use cachebench_simulator::key_effects::KeyEffects;
+use cachebench_simulator::steady_curve::SteadyCurve;
 use cachebench_simulator::variants::parameters;
-use cachebench_sizing::fit::described::{Described, DescribedPattern};
-use cachebench_sizing::fit::simulation::Simulation;
+use cachebench_sizing::fit::described::{Described, DescribedPattern, Simulation};
 use cachebench_sizing::fit::source_notes::{Doubt, SIMULATE_SALE};
 use description::Description;
-use simulated::WorkloadSimulator;
+use stages::Stage;
+use std::time::Duration;
 use streams::{Stream, Streams};
+use usage::Ttls;
 
 const NEVER_REFILLED: &str = "The workload does not store a key after a miss, but the plan assumes that the application does.";
 const WAVES: &str = "Keys that are read in a sequence expire together, so their misses come in waves. The hit ratio and the database load \
@@ -103,9 +106,9 @@ pub(crate) fn convert(
     let mut simulation = None;
     if is_simulated {
         let stages = &stages[..=busiest];
-        let simulator = WorkloadSimulator::new(plan, stages, effects, &streams, &patterns, server)?;
+        let curve = steady_curve(plan, stages, effects, &streams, &patterns, server)?;
         simulation = Some(Simulation {
-            simulator: Rc::new(simulator),
+            curve: Rc::new(curve),
             obstacle: streams.obstacle,
         });
     } else if parameters(plan) != Default::default() {
@@ -133,6 +136,86 @@ pub(crate) fn convert(
             .map(|_| Doubt::new("another phase may need more memory", SIMULATE_SALE))
             .collect(),
     })
+}
+
+/// The last of the `stages` is the measured one.
+fn steady_curve(
+    plan: &Plan,
+    stages: &[Stage<'_>],
+    effects: &KeyEffects,
+    streams: &Streams,
+    patterns: &[DescribedPattern],
+    server: ServerMemory,
+) -> Option<SteadyCurve> {
+    let (measured, earlier) = stages.split_last()?;
+    let ttls = streams
+        .all
+        .iter()
+        .flat_map(Stream::effects)
+        .flat_map(|effect| [effect.creates, effect.new_ttl]);
+    let ttls_s = ttls.flatten().map(|ttl| Ttls::of(ttl).mean_s);
+    let keys_of_shape = |shape| {
+        streams
+            .all
+            .iter()
+            .filter(|stream| stream.shape == shape)
+            .map(Stream::count)
+            .sum::<u64>()
+    };
+    let executes = effects.omissions.conditions || effects.omissions.growth;
+    let largest_bytes = patterns
+        .iter()
+        .map(|pattern| pattern.network_bytes)
+        .fold(0.0, f64::max);
+    Some(SteadyCurve {
+        plan: up_to(plan, measured.last()?.phase),
+        rates: measured
+            .iter()
+            .map(|sender| (sender.phase, sender.per_s))
+            .collect(),
+        earlier_requests: earlier.iter().flatten().map(|sender| sender.requests).sum(),
+        server,
+        patterns: patterns
+            .iter()
+            .map(|pattern| pattern.name.clone())
+            .collect(),
+        keys: patterns
+            .iter()
+            .flat_map(|pattern| &pattern.classes)
+            .map(|class| class.keys)
+            .sum(),
+        fewest_keys: streams
+            .all
+            .iter()
+            .map(|stream| keys_of_shape(stream.shape))
+            .min()? as f64,
+        longest_ttl_s: ttls_s.filter(|ttl_s| ttl_s.is_finite()).fold(0.0, f64::max),
+        executed_bytes: executes.then_some(largest_bytes),
+        has_new_keys: streams.all.iter().any(|stream| !stream.first.is_empty())
+            || measured.iter().any(|sender| follows_inserts(sender.load)),
+        known: Default::default(),
+    })
+}
+
+/// Whether the load reads its newest keys most. That ends when the inserts have reached the end of the key space.
+fn follows_inserts(load: &Load) -> bool {
+    let mut operations = load.operations.iter();
+    operations.any(|operation| operation.key == KeyChoice::New)
+        && matches!(
+            load.order,
+            KeyDistribution::Latest { .. } | KeyDistribution::Exponential(_)
+        )
+}
+
+/// Returns `plan` up to the phase `last`, without the work that changes no key.
+fn up_to(plan: &Plan, last: usize) -> Plan {
+    let mut plan = plan.clone();
+    plan.phases.truncate(last + 1);
+    plan.survival.probe = false;
+    for phase in plan.phases.iter_mut().filter(|phase| phase.publishes()) {
+        phase.action = Action::Pause(Duration::ZERO);
+    }
+    plan
 }
 
 /// Whether the keys are stored in one pass, and then expire together again and again.

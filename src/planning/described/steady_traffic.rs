@@ -4,10 +4,10 @@ use super::description::Description;
 use super::stages::{self, Stage};
 use super::streams::{Stream, Streams};
 use super::{key_patterns, usage};
+use cachebench_formulas::{Class, Pattern, Shape};
 use cachebench_model::plan::{Action, Phase, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::fit::described::DescribedPattern;
-use cachebench_sizing::model::{Class, Pattern, Shape};
 
 /// So many sizes stand for those of a pattern.
 const SIZES: usize = 64;

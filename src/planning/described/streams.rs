@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use super::stages::Sender;
+use cachebench_formulas::Pattern;
 use cachebench_model::plan::{KeyChoice, KeyDistribution, KeyTraffic, Load, Members, Plan, Ttl};
 use cachebench_simulator::key_effects::{KeyEffect, KeyEffects, space_ranges};
-use cachebench_sizing::model::Pattern;
 
 /// Why the formulas do not hold for the traffic, as the end of a sentence.
 pub(super) type Obstacle = &'static str;

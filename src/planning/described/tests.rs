@@ -485,15 +485,20 @@ fn rare_writes_do_not_hide_that_saved_keys_expire() {
 }
 
 #[test]
-fn a_plan_is_in_doubt_if_a_hash_tag_uses_only_one_master() {
-    let doubts = |name: &str| {
-        converted(&format!(
+fn a_plan_is_refused_if_a_hash_tag_uses_only_one_master() {
+    let check = |name: &str| {
+        let yaml = format!(
             "target: embedded-cluster\nkeys: {{ count: 500, name: '{name}' }}\nphases: [ read: {{ keys: uniform, on_miss: set }} ]"
-        ))
-        .doubts
+        );
+        cachebench_model::plan::modes::Mode::Plan
+            .check(cachebench_workload::parse(&yaml).unwrap().first())
     };
-    assert_eq!(doubts("{{shop}}:{i}").len(), 1);
-    assert_eq!(doubts("{{shop:{i}}}").len(), 0);
+    assert!(
+        check("{{shop}}:{i}")
+            .unwrap_err()
+            .contains("more masters would not help")
+    );
+    assert_eq!(check("{{shop:{i}}}"), Ok(()));
 }
 
 #[test]

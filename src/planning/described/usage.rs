@@ -2,9 +2,9 @@
 
 use super::ranks;
 use super::streams::{Requests, Stream};
+use cachebench_formulas::{Class, Commands, Usage};
 use cachebench_model::plan::{Members, Ttl};
 use cachebench_simulator::key_effects::KeyEffect;
-use cachebench_sizing::model::{Class, Commands, Usage};
 use cachebench_traffic::ttl::TtlDistribution;
 
 /// So many draws stand for a random TTL.

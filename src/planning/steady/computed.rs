@@ -373,7 +373,7 @@ fn why_refusing(variant: &VariantRecord) -> &'static str {
         .directives
         .iter()
         .find(|directive| directive.name == POLICY);
-    let policy = policy.map(|policy| cachebench_sizing::policy::Policy(policy.value.clone()));
+    let policy = policy.map(|policy| cachebench_formulas::policy::Policy(policy.value.clone()));
     if policy.is_none_or(|policy| policy.evicts_nothing() || policy.evicts_only_with_ttl()) {
         "fills up with keys that it may not evict; choose a policy such as allkeys-lru or a larger --capacity, or simulate a workload \
          file without --steady"

@@ -2,6 +2,7 @@
 
 use super::caches::{Cache, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
+use cachebench_formulas::Pattern;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Outcome, Recording, Sample, VariantRecord};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
@@ -10,7 +11,6 @@ use cachebench_simulator::CacheSize;
 use cachebench_simulator::miniature::warming::{FILLED, NEAR};
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH};
 use cachebench_simulator::smallest::has_refused_writes;
-use cachebench_sizing::model::Pattern;
 
 /// A warm cache is near its steady state, which a miniature has with some error. Only a greater distance is a sign of a short warm-up.
 const HIT_RATIO_ERROR: f64 = NEAR + 0.0025;

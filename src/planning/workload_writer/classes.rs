@@ -1,7 +1,7 @@
 //! Reduces the many classes of a fitted pattern to a few lines of a workload, which have nearly the same misses and memory.
 
+use cachebench_formulas::{Class, Pattern, Usage};
 use cachebench_model::limits;
-use cachebench_sizing::model::{Class, Pattern, Usage};
 
 /// Classes are joined if that changes the keys or the misses of their pattern by at most this share, in a cache of any size.
 const ERROR_MAX: f64 = 0.005;

@@ -1,8 +1,8 @@
 //! The memory of hashes, lists, sets and sorted sets, which is measured by writing them to a server without sockets.
 
+use cachebench_formulas::bisection::first_in;
 use cachebench_model::plan::KeyType;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::model::bisection::first_in;
 use cachebench_sizing::sample::capture::KeyKind;
 use cachebench_traces::execution::{EventKind, Execution};
 use cachebench_traces::trace::{Action, Exchange, Request};

@@ -4,8 +4,8 @@
 
 use super::timing::{self, Timing};
 use super::{Prediction, Purpose, SALE, START, Space, Traffic};
+use cachebench_formulas::Pattern;
 use cachebench_model::stats::format;
-use cachebench_sizing::model::Pattern;
 use cachebench_support::yaml_text::Yaml;
 
 /// The hit ratio of a scaled-down sale may be outside the predicted interval by this much, because it has few keys.

@@ -5,7 +5,7 @@
 use super::Traffic;
 use super::classes::Line;
 use super::timing::{Timing, is_evicted};
-use cachebench_sizing::model::{Class, Pattern};
+use cachebench_formulas::{Class, Pattern};
 use cachebench_sizing::order::start::past::Past;
 
 /// A class that should be complete lacks this share of its keys.

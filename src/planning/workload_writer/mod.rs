@@ -14,14 +14,14 @@ mod sizes;
 mod text;
 mod timing;
 
+use cachebench_formulas::policy::Policy;
+use cachebench_formulas::{Model, Pattern};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::Order;
 use cachebench_sizing::details::{KeySpaceName, PatternResult};
-use cachebench_sizing::model::{Model, Pattern};
 use cachebench_sizing::order::plan::Planned;
 use cachebench_sizing::order::start::Beginning;
-use cachebench_sizing::policy::Policy;
 use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_workload::{self as workload, permission};
 use classes::Line;

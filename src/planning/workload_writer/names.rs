@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::NEVER_STORED;
+use cachebench_formulas::Model;
 use cachebench_sizing::details::KeySpaceName;
-use cachebench_sizing::model::Model;
 
 /// Names that a key space cannot have, because a workload already uses them, such as `latency` in `today.latency.p99`.
 const RESERVED: [&str; 4] = ["all", NEVER_STORED, "latency", "delivery"];

@@ -1,7 +1,7 @@
 //! Converts what the touches of a pattern do into the kinds of requests that a key space can have.
 
+use cachebench_formulas::Usage;
 use cachebench_model::plan::KeyRequest;
-use cachebench_sizing::model::Usage;
 
 /// Kinds of requests with shares that add up to 1.
 pub(super) type Mix = Vec<(KeyRequest, f64)>;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::collections::{self, COMPACT_ELEMENTS, Collection};
+use cachebench_formulas::Pattern;
+use cachebench_formulas::bisection::first_in;
 use cachebench_model::limits;
 use cachebench_model::plan::KeyType;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::model::Pattern;
-use cachebench_sizing::model::bisection::first_in;
 
 /// The usual size of an element in bytes. Servers store collections of such elements in a compact encoding.
 const ELEMENT_BYTES: u32 = 40;

@@ -1,8 +1,8 @@
 //! Finds for how long traffic must warm an empty cache, and for how long it must then be measured.
 
 use super::Traffic;
+use cachebench_formulas::Pattern;
 use cachebench_simulator::miniature::{self, warming};
-use cachebench_sizing::model::Pattern;
 
 /// A real server evicts the oldest of a few keys, so some keys stay this much longer than the usual idle time.
 pub(super) const SLOW_EVICTION: f64 = 2.0;

@@ -282,7 +282,7 @@ pub(super) fn warming(details: &Details) -> Section {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_sizing::key_growth::KeyGrowth;
+    use cachebench_formulas::key_growth::KeyGrowth;
 
     #[test]
     fn only_keys_that_nothing_has_counted_get_a_caveat() {

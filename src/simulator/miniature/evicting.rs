@@ -10,9 +10,9 @@ use super::warming::NEAR;
 use crate::cache::SimulatedCache;
 use crate::lifetimes::Cycle;
 use crate::setting::CacheSize;
+use cachebench_formulas::Pattern;
+use cachebench_formulas::scaled_traffic::sizes;
 use cachebench_model::{Family, PolicyKind};
-use cachebench_sizing::model::Pattern;
-use cachebench_sizing::scaled_traffic::sizes;
 use cachebench_traffic::fates::Spells;
 
 /// The first attempt lasts at least so many times as long as the cache takes to fill, and for LFU so many decay times.

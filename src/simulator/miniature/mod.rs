@@ -14,9 +14,9 @@ pub mod warming;
 
 use crate::lifetimes::Cycle;
 use crate::setting::{CacheSetting, CacheSize, Policy};
+use cachebench_formulas::Pattern;
+use cachebench_formulas::expired::expired_keys;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::model::Pattern;
-use cachebench_sizing::predict::expired::expired_keys;
 use cachebench_traffic::fates::Spells;
 use evicting::Evicting;
 use warming::{FOREVER_S, shortest_s};
@@ -103,7 +103,7 @@ impl Miniature<'_> {
     }
 
     fn is_protected(&self, pattern: &Pattern) -> bool {
-        let policy = cachebench_sizing::policy::Policy(self.setting.policy.name().to_owned());
+        let policy = cachebench_formulas::policy::Policy(self.setting.policy.name().to_owned());
         policy.evicts_nothing()
             || policy.evicts_only_with_ttl() && pattern.usage.ttl_s.is_infinite()
     }

@@ -6,7 +6,7 @@ use super::warming::FOREVER_S;
 use crate::cache::SimulatedCache;
 use crate::executor::Holder as _;
 use crate::scaled_model;
-use cachebench_sizing::scaled_traffic::Touch;
+use cachebench_formulas::scaled_traffic::Touch;
 use cachebench_traffic::{Alias, Stream};
 
 pub(super) struct Requests {

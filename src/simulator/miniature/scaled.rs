@@ -6,7 +6,7 @@
 //! A small pattern beside a large one keeps more than its share of the keys, or its misses would be the luck of one key. These keys
 //! take less room and count for less, so they see the same eviction age without changing it.
 
-use cachebench_sizing::model::{Class, Pattern, Usage};
+use cachebench_formulas::{Class, Pattern, Usage};
 
 /// With fewer cached keys, the 16 candidates of Redis's eviction pool make its choices more exact than on a server.
 const CACHED_KEYS: [f64; 3] = [8000.0, 1500.0, 600.0];

@@ -1,7 +1,7 @@
 //! Compares miniatures with what arithmetic says about equally popular keys.
 
 use super::*;
-use cachebench_sizing::model::{Class, Shape, Usage};
+use cachebench_formulas::{Class, Shape, Usage};
 
 /// 100 million keys of 1,000 bytes, each of which is read once in 1,000 s.
 fn steady(policy: &str, room: u64, usage: Usage) -> Result<Steady, NeverSteady> {

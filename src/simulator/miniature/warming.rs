@@ -1,6 +1,6 @@
 //! What counts as a warm cache, and how long an empty one takes to get there. All code that waits for a cache takes its rule from here.
 
-use cachebench_sizing::model::{Class, Pattern, Usage};
+use cachebench_formulas::{Class, Pattern, Usage};
 
 /// A warm cache has its final hit ratio to within this difference, and this share of its final keys.
 pub const NEAR: f64 = 0.005;

@@ -53,11 +53,12 @@ fn assert_near(found: u64, expected: f64, share: f64) {
 /// A master has 10,000 keys and gets 1,000 reads a second, so `10,000 * (1 - exp(-seconds / 10))` of them miss.
 #[test]
 fn a_restarted_master_is_empty_for_plain_reads_and_for_commands() {
-    let commands = "mix: { name: day, keys: uniform, rate: 3000/s, for: 8s, operations: [ { send: 'GETRANGE {key} 0 9', on_miss: set } ] }";
-    for phase in [&reads(), commands] {
+    let commands = "mix: { name: day, keys: uniform, rate: 3000/s, for: 8s, operations: { cart: { share: 100%, send: 'HGETALL cart:{i}', on_miss: 'HSET cart:{i} a 1' } } }";
+    let fill = "mix: { name: fill, keys: sequential, count: 30k, operations: 'HSET cart:{i} a 1' }";
+    for phase in [reads(), format!("{fill}, {commands}")] {
         let phase = day(
             CLUSTER,
-            phase,
+            &phase,
             &["at: 1s, kill: master 1", "at: 2s, restart: master 1"],
         );
         // It is down for a second, and refuses commands for two more.
@@ -114,12 +115,13 @@ fn a_cluster_moves_keys_with_their_slots_and_a_sharding_client_loses_them() {
 fn keys_with_one_hash_tag_have_the_room_of_one_master() {
     let hits = |name: &str| {
         let yaml = format!(
-            "target: {{ {CLUSTER} }}\nkeys: {{ name: '{name}', count: 6k }}\ncapacity: {{ keys: 9k }}\nphases: [ save, read: {{ {READS} }} ]"
+            "target: {{ {CLUSTER} }}\nkeys: {{ name: '{name}', count: 6k }}\nvalues: 10000b\ncapacity: 90mb\nphases: [ save, read: {{ {READS} }} ]"
         );
         last_phase(&simulated(&yaml)).hits
     };
     assert_eq!(hits("doc:{i}"), 24_000);
-    assert_near(hits("{acme}:doc:{i}"), 24_000.0 / 2.0, 0.03);
+    // Beside the empty server, 30 MiB hold about 2,880 values in allocations of 10 KiB.
+    assert_near(hits("{acme}:doc:{i}"), 24_000.0 * 2880.0 / 6000.0, 0.04);
 }
 
 #[test]

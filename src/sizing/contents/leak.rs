@@ -4,9 +4,9 @@
 //! bounded key space, long idle times are rarer than short ones. A catalogue that was loaded once has a peak at the time of the load.
 
 use crate::chance::{ENOUGH, is_more};
-use crate::model::day::DAY_S;
 use crate::sample::capture::{Activity, KeyKind};
 use crate::sample::idle_clock;
+use cachebench_formulas::day::DAY_S;
 
 /// With fewer sampled keys, chance alone changes the count of a period by more than a fifth.
 const SAMPLED_MIN: usize = 80;

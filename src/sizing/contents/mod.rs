@@ -13,8 +13,6 @@ use serde::Serialize;
 use crate::advice::ServerKind;
 use crate::chance::ENOUGH;
 use crate::contents::leak::{Bound, HISTORY_MIN_S, Leak};
-use crate::model::day::DAY_S;
-use crate::policy::Policy;
 use crate::sample::account::{Account, ReportedMemory};
 use crate::sample::calibration::Calibration;
 use crate::sample::capture::{Activity, Capture, MasterMemory, WeightedKey};
@@ -22,6 +20,8 @@ use crate::sample::idle_clock;
 use crate::sample::key_sample::SampledKey;
 use crate::sample::watch::record::Lookups;
 use crate::watch::census::{Census, Stores};
+use cachebench_formulas::day::DAY_S;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::format;
 
 /// What MEMORY USAGE leaves out for a key without a TTL, as measured on Redis 7.0.

@@ -2,7 +2,7 @@
 //! is most of what the rarely used keys get.
 
 use super::fitted::{Fitted, FittedPattern};
-use crate::model::bisection::least;
+use cachebench_formulas::bisection::least;
 
 impl FittedPattern {
     /// The touches per second of all keys, of which at most `most` count for each key.

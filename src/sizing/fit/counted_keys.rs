@@ -3,10 +3,10 @@
 
 use super::evidence::{Known, Sources};
 use super::reading::Reader;
-use crate::model::day::DAY_S;
-use crate::model::formulas::Rates;
-use crate::model::grid::Grid;
-use crate::model::rows::Row;
+use cachebench_formulas::day::DAY_S;
+use cachebench_formulas::effects::Rates;
+use cachebench_formulas::grid::Grid;
+use cachebench_formulas::rows::Row;
 
 /// A figure that was divided among the patterns by a guess weighs as much as a count of this size, whose error is a tenth.
 const GUESSED_COUNT: f64 = 100.0;

@@ -6,7 +6,6 @@ use super::fitted::{Fitted, FittedPattern, Population};
 use super::key_shape::Measured;
 use super::network::Network;
 use super::reading::Reading;
-use super::simulation::{Simulation, SteadyCache};
 use super::source_notes::{Doubt, Notes};
 use super::today::Today;
 use super::uncertainty::Uncertainty;
@@ -14,14 +13,15 @@ use crate::answer::{Basis, SourceKind};
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::details::{Compared, TodayCheck};
 use crate::miss_curve::{MissCurve, MissPoint};
-use crate::model::day::{DAY_S, Day};
-use crate::model::formulas::Rates;
-use crate::model::grid::Grid;
-use crate::model::members::Members;
-use crate::model::{Class, Usage};
 use crate::popularity::{PIECES, Piece, Popularity};
 use crate::sample::capture::CrowdedSlot;
+use cachebench_formulas::day::{DAY_S, Day};
+use cachebench_formulas::effects::Rates;
+use cachebench_formulas::grid::Grid;
+use cachebench_formulas::members::Members;
+use cachebench_formulas::{Class, Usage};
 use cachebench_model::stats::format;
+use cachebench_simulator::steady_curve::{SteadyCache, SteadyCurve};
 
 /// Takes the place of a rate of 0, by which the formulas would divide.
 pub(crate) const NEVER_PER_S: f64 = 1e-12;
@@ -36,6 +36,14 @@ pub struct Described {
     /// The number of today's masters, and their memory without keys, with the workload's clients.
     pub masters: u64,
     pub empty_bytes: u64,
+}
+
+/// The traffic of a workload that has no formula.
+#[derive(Debug, Clone)]
+pub struct Simulation {
+    pub curve: std::rc::Rc<SteadyCurve>,
+    /// Why the formulas do not hold, as the end of a sentence. Without it, they hold as long as the keys of all sequences fit.
+    pub obstacle: Option<&'static str>,
 }
 
 #[derive(Debug, Clone)]

@@ -7,17 +7,16 @@ use super::sizes_by_use::SizesByUse;
 use crate::advice::ServerKind;
 use crate::chance::ENOUGH;
 use crate::error::SizingError;
-use crate::key_growth::KeyGrowth;
 use crate::log::sampled_ttls::{Aged, SampledTtls};
 use crate::log::{Log, Logged};
-use crate::model::members::sorted;
-use crate::model::rows::PRECISION;
-use crate::model::{Commands, Shape, Usage};
-use crate::policy::Policy;
 use crate::sample::calibration::Calibration;
 use crate::sample::capture::{Activity, Capture, CrowdedSlot, KeyKind};
 use crate::sample::key_sample::SampledKey;
-use crate::scaled_traffic::Replay;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::sorted;
+use cachebench_formulas::policy::Policy;
+use cachebench_formulas::rows::PRECISION;
+use cachebench_formulas::{Commands, Shape, Usage};
 use cachebench_model::server_memory::ServerMemory;
 
 /// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
@@ -101,8 +100,6 @@ pub struct Sources<'a> {
     pub server: ServerMemory,
     /// Returns the memory on the second server of a collection that needs so many bytes on the first. The flag says if it has a TTL.
     pub convert: fn(&KeyKind, bool, f64, [ServerMemory; 2]) -> Option<f64>,
-    pub replay: Replay,
-    pub miniature: super::simulation::Miniature,
     pub options: &'a dyn Fn(&str) -> PatternOptions,
 }
 

@@ -1,8 +1,8 @@
 //! The sizes of the keys of a pattern, and their memory on another server than the one that was observed.
 
-use crate::model::Shape;
-use crate::model::bisection::first_in;
-use crate::model::members::quantile;
+use cachebench_formulas::Shape;
+use cachebench_formulas::bisection::first_in;
+use cachebench_formulas::members::quantile;
 use cachebench_model::server_memory::ServerMemory;
 
 /// Number of equally likely sizes that describe a pattern.

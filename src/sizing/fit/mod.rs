@@ -13,7 +13,6 @@ pub(crate) mod network;
 pub(crate) mod pattern_names;
 pub(crate) mod reading;
 pub mod sampled_keys;
-pub mod simulation;
 pub(crate) mod sizes_by_use;
 pub mod source_notes;
 pub mod today;

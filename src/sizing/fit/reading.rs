@@ -4,16 +4,16 @@
 use super::evidence::{Known, Sources};
 use super::today::Today;
 use crate::chance::FIGURE_ERROR_MAX;
-use crate::key_growth::KeyGrowth;
 use crate::log::{Log, Logged};
-use crate::model::day::Day;
-use crate::model::day_fit::corrected;
-use crate::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
-use crate::model::formulas::sampled_eviction_age;
-use crate::model::grid::{Grid, Lifetimes, Span};
-use crate::model::members::{Members, quantile, sorted};
-use crate::model::rows::{IdleTimes, Row, Touches};
 use crate::sample::watch::record::{Poll, Watch};
+use cachebench_formulas::day::Day;
+use cachebench_formulas::day_fit::corrected;
+use cachebench_formulas::effects::sampled_eviction_age;
+use cachebench_formulas::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
+use cachebench_formulas::grid::{Grid, Lifetimes, Span};
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::{Members, quantile, sorted};
+use cachebench_formulas::rows::{IdleTimes, Row, Touches};
 use cachebench_model::expired_keys;
 
 /// Steps of a fit to a log, and of those that only compare readings. A sample alone gets the fewer ones too: more would fit its noise.

@@ -3,9 +3,9 @@
 use super::evidence::Given;
 use super::reading::FULL;
 use crate::error::SizingError;
-use crate::policy::Policy;
 use crate::sample::capture::Capture;
 use crate::sample::key_sample::KeySample;
+use cachebench_formulas::policy::Policy;
 
 /// The fewest keys from which a curve can be computed.
 pub const KEYS_MIN: usize = 500;

@@ -7,13 +7,13 @@ use super::reading::{Attempt, Reader};
 use super::today::Today;
 use crate::advice::{Advice, ServerKind};
 use crate::chance::FIGURE_ERROR_MAX;
-use crate::key_growth::KeyGrowth;
 use crate::popularity::ASSUMED_HOTTEST;
 use crate::sample::capture::{Capture, unreached_replicas};
 use crate::sample::watch::record::Watch;
-use crate::scaled_traffic::can_simulate;
+use cachebench_formulas::key_growth::KeyGrowth;
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
+use cachebench_simulator::scaled_model::can_simulate;
 
 /// What the user should know besides the figures, as complete sentences.
 #[derive(Debug, Clone, Default)]
@@ -237,7 +237,7 @@ pub(crate) fn peak_notes(fitted: &Fitted) -> Vec<String> {
 
 fn unknown_policy(sources: &Sources<'_>) -> Option<String> {
     let policy = sources.policy()?;
-    (!can_simulate(sources.replay, &policy)).then(|| {
+    (!can_simulate(&policy)).then(|| {
         format!(
             "cachebench does not know the server's policy `{}`, so it cannot tell what other sizes give with it. The figures are for the policies that they name.",
             policy.0

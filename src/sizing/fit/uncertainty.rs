@@ -3,7 +3,7 @@
 use super::fitted::MISFIT_NOTED;
 use super::reading::{Attempt, Reader};
 use crate::answer::Estimate;
-use crate::model::members::Members;
+use cachebench_formulas::members::Members;
 
 /// By how much the logarithm of the misses may be wrong if the model fits well, with a log and with a sample alone.
 const LOG_ERROR: f64 = 0.05;

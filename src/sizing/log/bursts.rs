@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::chance::{ENOUGH, SIGMAS, is_more};
-use crate::model::members;
+use cachebench_formulas::members;
 
 /// The windows in which bursts are sought. Traffic that lasts for the longest one also changes what the cache holds.
 const WINDOWS_S: [usize; 4] = [1, 4, 15, 60];

@@ -8,7 +8,7 @@ use super::Log;
 use super::falling_fit::{Weighted, falling_fit};
 use super::footprint::{Gaps, Used, windows};
 use super::window_counts::{KeyGrowthCurve, KeyWindows, WindowCounts, log_growth_over_time};
-use crate::key_growth::KeyGrowth;
+use cachebench_formulas::key_growth::KeyGrowth;
 
 /// The curve contains caches that keep keys for up to this number of times the length of the trace.
 const CONTINUED: f64 = 32.0;

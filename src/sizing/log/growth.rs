@@ -2,10 +2,10 @@
 
 use super::sampled_ttls::{Aged, SampledTtls};
 use crate::chance::{ENOUGH, is_more};
-use crate::key_growth::KeyGrowth;
 use crate::log::{Log, Logged};
-use crate::model::members::median;
 use crate::sample::capture::Capture;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::median;
 
 /// Visitors click at similar speeds. Keys that are still used after so many touches belong to a crowd if their pace is then so many
 /// times that between the first two touches of a key.

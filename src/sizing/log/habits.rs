@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::costs::Costs;
 use crate::chance::{ENOUGH, is_more};
-use crate::model::{Commands, Usage};
+use cachebench_formulas::{Commands, Usage};
 use cachebench_model::reactions::{Found, Touch};
 
 /// A log without replies shows up to this share of the misses as hits, whose refills then seem to restart a TTL.

@@ -25,9 +25,10 @@ use crate::log::sampled_ttls::TTLS_MAX;
 use crate::log::scan::Scan;
 use crate::log::schedule::Schedule;
 use crate::log::touches::{Key, TouchCollector};
-use crate::model::members::{quantile, sorted};
-use crate::sample::capture::{CrowdedSlot, HotKey};
+use crate::sample::capture::CrowdedSlot;
+use cachebench_formulas::members::{quantile, sorted};
 use cachebench_model::key_contents::Contents;
+use cachebench_model::key_use::HotKey;
 
 /// A log needs this number of requests for each multiple of today's traffic that is predicted.
 const REQUESTS_MIN: f64 = 500.0;

@@ -1,9 +1,9 @@
 //! The pauses of visitors. More visitors have the same ones, so where a log shows them, they are counted instead of being modelled.
 
 use crate::log::{Log, Logged};
-use crate::model::formulas::{Rates, ages};
-use crate::model::members::{Members, sorted};
-use crate::model::rows::gaps_below;
+use cachebench_formulas::effects::{Rates, ages};
+use cachebench_formulas::members::{Members, sorted};
+use cachebench_formulas::rows::gaps_below;
 
 /// For each age of a cache, by how many per second the longer pauses in the log exceed those of the model.
 #[derive(Debug, Clone, Default)]

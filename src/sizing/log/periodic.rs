@@ -6,11 +6,11 @@
 use super::pauses::Observed;
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::chance::is_more;
-use crate::key_growth::KeyGrowth;
-use crate::model::formulas::{Rates, ages};
-use crate::model::grid::Grid;
-use crate::model::members::Members;
-use crate::model::rows::gaps_below;
+use cachebench_formulas::effects::{Rates, ages};
+use cachebench_formulas::grid::Grid;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::Members;
+use cachebench_formulas::rows::gaps_below;
 
 /// The pauses are kept in this many groups of equal size, so that each is 1% of the touches.
 const GROUPS: usize = 100;

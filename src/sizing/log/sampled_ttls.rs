@@ -3,7 +3,7 @@
 //! The idle time of a key plus its remaining TTL is the TTL that it had at its last touch. For all keys that were not touched since
 //! their TTL was set, that is the whole TTL, so these sums pile up there. The other keys are spread thinly over the shorter times.
 
-use crate::model::members::quantile;
+use cachebench_formulas::members::quantile;
 
 /// Idle times are rounded to whole seconds, so the sums of the keys with one TTL are spread over this number of seconds.
 const ROUNDING_S: f64 = 2.2;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::bursts::Job;
 use super::touches::{Key, TouchCollector};
 use crate::chance::{ENOUGH, is_more};
-use crate::model::members::median;
+use cachebench_formulas::members::median;
 
 /// The log is divided into this number of equally long parts, whose proportions are compared.
 const PARTS: usize = 20;

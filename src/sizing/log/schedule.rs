@@ -3,7 +3,7 @@
 
 use super::touches::TouchCollector;
 use crate::chance::ENOUGH;
-use crate::model::members::{quantile, sorted};
+use cachebench_formulas::members::{quantile, sorted};
 
 /// A guess of the share by which the pauses of a job differ. Among random pauses, 4% are as close to their median.
 const JITTER: f64 = 0.05;

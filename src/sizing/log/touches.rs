@@ -6,6 +6,7 @@
 use super::habits::Habits;
 use crate::log::{Log, Touch};
 use crate::popularity::scattered;
+use cachebench_model::key_use::{Action, Context, KeyUse};
 use cachebench_model::reactions::{self, Found};
 
 /// Of a log with more touches, only those of a random part of the keys are kept.
@@ -14,62 +15,6 @@ const TOUCHES_MAX: usize = 1 << 21;
 const SAMPLED_KEYS_MIN: usize = 2000;
 /// Number of removed keys whose age is remembered for each pattern.
 const AGES_MAX: usize = 1000;
-
-/// What a command does with a key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Action {
-    Read,
-    Write,
-    /// Writes the key only if it is missing.
-    Add,
-    /// Changes only the TTL.
-    Expire,
-    Delete,
-    /// The key expires or is deleted; the source does not say which.
-    Removal,
-}
-
-/// What a command of a log does with one of its keys.
-#[derive(Debug, Clone, Copy)]
-pub struct KeyUse {
-    pub at_ms: u64,
-    /// Keys are numbered from 0 without gaps.
-    pub key: u32,
-    /// The place of the key's pattern. Only that of its first use counts.
-    pub pattern: u8,
-    pub action: Action,
-    /// The TTL in seconds that the command sets, which is infinite if it takes the TTL away. For a read, the TTL that the key gets
-    /// after a miss.
-    pub ttl_s: Option<f64>,
-    /// Memory of the key with its value, without the hash tables; 0 if unknown.
-    pub bytes: u32,
-    /// Absent for a source without commands.
-    pub context: Option<Context>,
-}
-
-/// What the reactions in a log of commands show about the use of a key.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Context {
-    /// The touch that it begins.
-    pub touch: Option<reactions::Touch>,
-    /// For a deletion, whether the key has to be refilled afterwards.
-    pub invalidates: bool,
-    /// The pattern of another key on whose lookup it depends.
-    pub cause: Option<u8>,
-    /// Its part of the command and of the reply, and whether that also has a value whose size the log does not show.
-    pub network_bytes: u32,
-    pub returns_value: bool,
-}
-
-impl KeyUse {
-    /// Converts a TTL in milliseconds, in which 0 stands for none.
-    pub fn ttl_s(ttl_ms: u64) -> f64 {
-        match ttl_ms {
-            0 => f64::INFINITY,
-            ttl_ms => ttl_ms as f64 / 1000.0,
-        }
-    }
-}
 
 /// What is remembered of a key.
 #[derive(Debug, Clone, Copy, Default)]

@@ -15,8 +15,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::series::{AllSeries, Clock, Kind, Metric, Steps, gaps_s, median, usual_step_s};
-use crate::model::day::{DAY_S, HOUR_S};
-use crate::model::members::{quantile, sorted};
+use cachebench_formulas::day::{DAY_S, HOUR_S};
+use cachebench_formulas::members::{quantile, sorted};
 use cachebench_model::stats::format;
 
 /// The longest time that series may cover, which is ten years.

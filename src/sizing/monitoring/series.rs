@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::day::HOUR_S;
-use crate::model::members::{quantile, sorted};
+use cachebench_formulas::day::HOUR_S;
+use cachebench_formulas::members::{quantile, sorted};
 
 /// Series that last for so long keep one point per minute, because only their hours matter.
 const THINNED_FROM_S: f64 = 6.0 * HOUR_S;

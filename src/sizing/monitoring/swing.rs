@@ -4,8 +4,8 @@
 
 use super::series::{Metric, median};
 use super::{History, Period, reads};
-use crate::model::day::{DAY_S, HOUR_S};
-use crate::model::members::{quantile, sorted};
+use cachebench_formulas::day::{DAY_S, HOUR_S};
+use cachebench_formulas::members::{quantile, sorted};
 
 /// With fewer days, one unusual day would decide the line.
 const DAYS_MIN: f64 = 3.0;

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::series::{Metric, median};
 use super::{History, reads, value};
-use crate::model::day::DAY_S;
+use cachebench_formulas::day::DAY_S;
 
 /// A week has each weekday once, so that a busy weekend does not look like growth.
 const WEEK_DAYS: usize = 7;

@@ -5,9 +5,9 @@ use super::orders::node_bytes_needed;
 use super::sale::{Sale, at_end};
 use super::situation::{Outcome, Situation};
 use crate::answer::{Assumption, AssumptionCase, AssumptionKind};
-use crate::key_growth::KeyGrowth;
 use crate::miss_curve::MissPoint;
 use crate::predict::forecast::Scenario;
+use cachebench_formulas::key_growth::KeyGrowth;
 
 /// The traffic of the sale may be lower or higher than expected by this factor.
 const TRAFFIC: f64 = 1.25;

@@ -2,9 +2,9 @@
 
 use super::situation::Outcome;
 use crate::details::{PatternFigures, PatternResult};
-use crate::key_growth::KeyGrowth;
 use crate::predict::forecast::Forecast;
 use crate::predict::predictor::Predictor;
+use cachebench_formulas::key_growth::KeyGrowth;
 
 /// `today` is the forecast for today's traffic.
 pub(crate) fn by_pattern(

@@ -5,9 +5,9 @@ use crate::answer::Goal;
 use crate::details::Change;
 use crate::fit::fitted::FittedPattern;
 use crate::fit::pattern_names::with_pattern;
-use crate::key_growth::KeyGrowth;
-use crate::policy::Policy;
 use crate::predict::forecast::Scenario;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::format;
 
 /// The factors by which a longer TTL is proposed. The model knows too little of the keys that still longer ones would keep.

@@ -8,9 +8,9 @@ use crate::answer::{Goal, SourceKind};
 use crate::details::{Details, PatternResult};
 use crate::fit::fitted::Fitted;
 use crate::fit::pattern_names::names;
-use crate::key_growth::KeyGrowth;
-use crate::scaled_traffic::can_simulate;
+use cachebench_formulas::key_growth::KeyGrowth;
 use cachebench_model::stats::format;
+use cachebench_simulator::scaled_model::can_simulate;
 
 /// A note says that the log is too short if the ordered cache keeps keys for this number of times its length.
 const UNSEEN: f64 = 3.0;
@@ -255,7 +255,7 @@ fn first_evictions(situation: &Situation<'_>, details: &Details) -> Option<Strin
 fn other_policy(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let policy = &outcome.scenario().policy;
     let predictor = situation.predictor;
-    (policy.differs_from_lru() && predictor.simulated.is_none() && can_simulate(predictor.replay, policy)).then(|| {
+    (policy.differs_from_lru() && predictor.simulated.is_none() && can_simulate(policy)).then(|| {
         format!(
             "The hit ratios include how `{}` differs from LRU in a simulation with its default settings. The start of the sale and \
              the memory of each pattern are computed for LRU.",

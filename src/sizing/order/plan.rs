@@ -20,9 +20,9 @@ use super::questions::{Cases, PER_VISITOR, cases};
 use super::situation::{Outcome, Situation};
 use super::start::{Beginning, start};
 use super::warming::warming;
-use crate::model::Model;
-use crate::policy::Policy;
 use crate::predict::self_test::self_test;
+use cachebench_formulas::Model;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::server_memory::ServerMemory;
 
 /// Without a database limit, the hit ratio may be lower than the best possible one by this difference.

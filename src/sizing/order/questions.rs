@@ -8,10 +8,10 @@ use crate::answer::Goal;
 use crate::details::{OpenQuestion, PossibleAnswer, Verdict};
 use crate::fit::fitted::{Fitted, FittedPattern};
 use crate::fit::pattern_names::{names, options_for};
-use crate::key_growth::KeyGrowth;
-use crate::model::day::{DAY_S, HOUR_S};
-use crate::policy::Policy;
 use crate::predict::forecast::Scenario;
+use cachebench_formulas::day::{DAY_S, HOUR_S};
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::format;
 
 pub(crate) const PER_VISITOR: &str = "all belong to one visitor each";

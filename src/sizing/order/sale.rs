@@ -7,8 +7,8 @@ use super::node_memory::Overhead;
 use super::orders::Load;
 use crate::answer::Goal;
 use crate::miss_curve::{MissCurve, MissPoint};
-use crate::model::bisection::least;
 use crate::popularity::{Piece, busiest_share};
+use cachebench_formulas::bisection::least;
 
 /// The traffic of the sale, and the misses that it causes.
 #[derive(Debug, Clone)]

@@ -8,10 +8,10 @@ use super::orders::{Candidate, Load, Offer, candidates, recommended};
 use super::sale::Sale;
 use crate::answer::{Goal, Order};
 use crate::fit::fitted::Fitted;
-use crate::model::members::Members;
 use crate::popularity::Piece;
 use crate::predict::forecast::{Forecast, Scenario};
 use crate::predict::predictor::Predictor;
+use cachebench_formulas::members::Members;
 
 /// The connections of a node, if no source shows what they take.
 pub(super) const CLIENTS: u64 = 10;

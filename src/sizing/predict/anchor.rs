@@ -1,6 +1,6 @@
 //! Moves the curves of the model so that they pass through the hit ratio that today's server has measured.
 
-use crate::model::members::Members;
+use cachebench_formulas::members::Members;
 
 /// The misses during a capture differ from the steady ones even if their count is large, among other things because the capture takes
 /// memory. Near a hit ratio of 100%, they did so by up to 15% on real servers, and by far less at lower ones.

@@ -6,8 +6,8 @@ use super::predictor::Predictor;
 use crate::chance::SIGMAS;
 use crate::fit::fitted::FittedPattern;
 use crate::fit::fitted::PASSING_MAX;
-use crate::key_growth::KeyGrowth;
 use crate::log::window_counts::log_growth_over_time;
+use cachebench_formulas::key_growth::KeyGrowth;
 use cachebench_model::key_contents::Rising;
 
 /// The memory that a key gains from so many `times` the writes of the log.

@@ -2,21 +2,21 @@
 
 use std::rc::Rc;
 
-use super::expired::{self, Expiring};
 use super::predictor::Predictor;
 use crate::advice::ServerKind;
 use crate::fit::fitted::{FittedPattern, Population};
 use crate::fit::uncertainty::Extrapolation;
-use crate::key_growth::KeyGrowth;
 use crate::log::footprint_curve::misses_with;
 use crate::miss_curve::{MissCurve, MissPoint};
-use crate::model::Class;
-use crate::model::day::DAY_S;
-use crate::model::formulas::{Rates, ages, sampled_eviction_age, with_sampled_eviction};
-use crate::model::grid::Grid;
-use crate::model::members::{Between, MEMBERS, Members};
-use crate::policy::Policy;
-use crate::scaled_traffic::can_simulate;
+use cachebench_formulas::Class;
+use cachebench_formulas::day::DAY_S;
+use cachebench_formulas::effects::{Rates, ages, sampled_eviction_age, with_sampled_eviction};
+use cachebench_formulas::expired::{self, Expiring};
+use cachebench_formulas::grid::Grid;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::{Between, MEMBERS, Members};
+use cachebench_formulas::policy::Policy;
+use cachebench_simulator::scaled_model::can_simulate;
 
 /// Approximated LRU sometimes evicts a recently used key. So `--keep` needs a cache in which the usual idle time at eviction is this
 /// multiple of the TTL of the kept keys.
@@ -157,7 +157,7 @@ impl Predictor {
                 .fitted
                 .policy
                 .clone()
-                .filter(|policy| can_simulate(self.replay, policy))
+                .filter(|policy| can_simulate(policy))
                 .unwrap_or_else(Policy::all_keys),
             lasts_s: self.usual_length_s(),
             is_today: false,

@@ -1,7 +1,7 @@
 //! What every prediction for today's traffic must satisfy, because the server has measured it or because Redis works that way.
 
 use super::outlook::{Outlook, PolicyCurve};
-use crate::policy::Policy;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::format;
 
 /// Hit ratios are shown to a tenth of a point, and curves are interpolated.

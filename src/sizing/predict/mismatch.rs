@@ -32,7 +32,7 @@ impl Predictor {
             ),
             Disagreement::SlowedDown { .. } => None,
         };
-        let plain = Self::of_model(plain, (self.replay, self.miniature));
+        let plain = Self::of_model(plain);
         Some(Mismatch {
             reason: disagreement.to_string(),
             cause,

@@ -14,7 +14,6 @@ pub mod predictor;
 pub(crate) mod queries;
 pub(crate) mod reference;
 pub(crate) mod self_test;
-mod simulated_rows;
 pub(crate) mod steady_state;
 pub(crate) mod traffic_model;
 mod unknown_commands;

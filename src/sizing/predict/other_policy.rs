@@ -3,13 +3,13 @@
 //! Both policies get the same traffic in miniatures of the same size. Only the difference of their misses is used, in which the errors
 //! of the fit cancel.
 
+use cachebench_simulator::miniature;
 use std::collections::BTreeMap;
 
-use crate::fit::simulation::Miniature;
-use crate::key_growth::KeyGrowth;
-use crate::model::members::{MEMBERS, Members};
-use crate::model::{Class, Pattern};
-use crate::policy::Policy;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::{MEMBERS, Members};
+use cachebench_formulas::policy::Policy;
+use cachebench_formulas::{Class, Pattern};
 
 /// The classes let popular keys go out of use at once, but real interest may fade slowly, which favours policies that count uses. Both
 /// readings are simulated if such keys get more than this share of the touches.
@@ -40,26 +40,12 @@ pub(super) fn yardstick(misses: f64, keys: f64) -> f64 {
 
 impl Evictable {
     /// Compares `policy` with LRU in the cache in which LRU evicts after `age_s` idle seconds.
-    pub(crate) fn extra_misses(
-        &self,
-        policy: &Policy,
-        age_s: f64,
-        miniature: Miniature,
-    ) -> Option<ExtraMisses> {
-        self.compare(
-            &self.baselines(policy, age_s, miniature)?,
-            policy,
-            miniature,
-        )
+    pub(crate) fn extra_misses(&self, policy: &Policy, age_s: f64) -> Option<ExtraMisses> {
+        self.compare(&self.baselines(policy, age_s)?, policy)
     }
 
     /// Simulates LRU with popular keys that go out of use at once and, if those matter, again with keys that stay in use.
-    pub(super) fn baselines(
-        &self,
-        policy: &Policy,
-        age_s: f64,
-        miniature: Miniature,
-    ) -> Option<Vec<Baseline>> {
+    pub(super) fn baselines(&self, policy: &Policy, age_s: f64) -> Option<Vec<Baseline>> {
         let simulate = |patterns: &Vec<Pattern>| {
             let mut patterns = patterns.clone();
             patterns
@@ -75,7 +61,7 @@ impl Evictable {
                 stored(|_| 1.0),
                 stored(|pattern| pattern.shape.memory_bytes),
             );
-            let misses = miniature(&patterns, &policy.lru().0, bytes)?;
+            let misses = miniature::misses_per_s(&patterns, &policy.lru().0, bytes)?;
             Some(Baseline {
                 yardstick: yardstick(misses.iter().sum(), keys / age_s),
                 patterns,
@@ -89,14 +75,9 @@ impl Evictable {
             .collect()
     }
 
-    pub(super) fn compare(
-        &self,
-        baselines: &[Baseline],
-        policy: &Policy,
-        miniature: Miniature,
-    ) -> Option<ExtraMisses> {
+    pub(super) fn compare(&self, baselines: &[Baseline], policy: &Policy) -> Option<ExtraMisses> {
         let shares = |baseline: &Baseline| {
-            let misses = miniature(&baseline.patterns, &policy.0, baseline.bytes)?;
+            let misses = miniature::misses_per_s(&baseline.patterns, &policy.0, baseline.bytes)?;
             let pairs = misses.into_iter().zip(&baseline.misses);
             Some(
                 pairs

@@ -1,9 +1,12 @@
-//! Turns the rows of a forecast, which are those of LRU, into those of its own policy.
+//! Turns the rows of a forecast, which are those of the formulas for LRU, into those that the simulator finds: for another policy, or for
+//! a workload that has no formula.
 
 use super::forecast::{Forecast, Row};
 use super::other_policy::{Evictable, ExtraMisses, yardstick};
 use super::predictor::Predictor;
-use crate::model::members::Members;
+use cachebench_formulas::members::Members;
+use cachebench_simulator::miniature;
+use cachebench_simulator::steady_curve::{self, SimulatedPattern, SteadyCache};
 
 /// Every third row is simulated, which is one for each doubling of the eviction age.
 const ROWS_PER_TRIAL: usize = 3;
@@ -14,7 +17,94 @@ const EVICTED_SHARE_MIN: f64 = 0.001;
 /// Redis's clock for idle times counts whole seconds, so shorter ages are not simulated.
 const AGE_MIN_S: f64 = 1.0;
 
+/// Gives each simulated cache a row, because the ages are too coarse for a cliff. Returns each row's share of the unlimited cache.
+fn add_rows(
+    forecast: &mut Forecast,
+    simulated_shares: impl Iterator<Item = f64>,
+) -> Option<Vec<f64>> {
+    let keys = forecast.sum(|row| &row.keys, Members::ZERO, |_| true);
+    let all_keys = keys.last()?.median();
+    let mut shares: Vec<f64> = keys
+        .iter()
+        .map(|keys| (keys.median() / all_keys).min(1.0))
+        .collect();
+    for share in simulated_shares {
+        let row = shares.partition_point(|other| *other < share);
+        if row == 0 || share >= 1.0 {
+            continue;
+        }
+        shares.insert(row, share);
+        forecast.ages.insert(row, forecast.ages[row - 1]);
+        forecast.memory.insert(row, forecast.memory[row]);
+        forecast.policy_effects.insert(row, 0.0);
+        for rows in &mut forecast.patterns {
+            rows.insert(row, rows[row]);
+        }
+    }
+    Some(shares)
+}
+
 impl Predictor {
+    /// Returns the memory below which writes are refused, or `None` if the rows stay those of the formulas.
+    pub(super) fn apply_simulation(&self, forecast: &mut Forecast) -> Option<f64> {
+        let simulated = self.simulated.as_ref()?;
+        let (mut caches, factor) = simulated
+            .caches(&forecast.scenario, self.fitted.today.busier)
+            .ok()?;
+        let busier = self.factor(&forecast.scenario, 0.0) / factor;
+        let copies = if simulated.is_per_visitor {
+            busier
+        } else {
+            1.0
+        };
+        let unlimited = caches.last()?.clone();
+        let least_bytes = match caches.iter().rposition(|cache| cache.refuses_writes) {
+            _ if forecast.scenario.policy.evicts_nothing() => unlimited.peak_bytes,
+            Some(refusing) => caches.get(refusing + 1)?.peak_bytes,
+            None => 0.0,
+        };
+        let missing_all = self.fitted.patterns.iter().map(|pattern| SimulatedPattern {
+            misses_per_s: factor * pattern.reads_per_s.unwrap_or(0.0),
+            ..SimulatedPattern::default()
+        });
+        caches.insert(
+            0,
+            SteadyCache {
+                patterns: missing_all.collect(),
+                ..SteadyCache::default()
+            },
+        );
+        let shares = add_rows(
+            forecast,
+            caches.iter().map(|cache| cache.bytes() / unlimited.bytes()),
+        )?;
+        for (age, share) in shares.into_iter().enumerate() {
+            let patterns = steady_curve::at_share(&caches, share);
+            for (place, (rows, pattern)) in forecast.patterns.iter_mut().zip(patterns).enumerate() {
+                let SimulatedPattern {
+                    keys,
+                    bytes,
+                    misses_per_s: misses,
+                    evicted_per_s: evicted,
+                } = pattern;
+                let row: &mut Row = &mut rows[age];
+                row.keys = Members::all(copies * keys);
+                row.bytes = Members::all(copies * simulated.size_factors[place] * bytes);
+                row.misses_per_s = Members::all(busier * misses);
+                row.evicted_per_s = Members::all(busier * evicted);
+                row.lost_per_s = Members::all(
+                    busier
+                        * (misses - unlimited.patterns[place].misses_per_s)
+                            .min(evicted)
+                            .max(0.0),
+                );
+                forecast.memory[age].add_scaled(1.0, &row.bytes);
+            }
+        }
+        forecast.appended_bytes = vec![0.0; forecast.patterns.len()];
+        Some(copies * least_bytes)
+    }
+
     pub(crate) fn apply_policy(&self, forecast: &mut Forecast) {
         let places = Vec::from_iter(
             (0..self.fitted.patterns.len()).filter(|place| !forecast.protected[*place]),
@@ -98,7 +188,7 @@ impl Predictor {
         let expired_bytes = places.iter().filter_map(|place| {
             Some(expired.get(*place)? * self.fitted.patterns[*place].shape.memory_bytes)
         });
-        let misses = (self.miniature)(
+        let misses = miniature::misses_per_s(
             &evictable.patterns,
             &forecast.scenario.policy.0,
             self.known_bytes(forecast, places, row)? + expired_bytes.sum::<f64>(),
@@ -158,7 +248,7 @@ impl Predictor {
                 if self.fitted.is_described {
                     self.extra_in_miniature(forecast, &evictable, places, row)
                 } else {
-                    evictable.extra_misses(&scenario.policy, age_s, self.miniature)
+                    evictable.extra_misses(&scenario.policy, age_s)
                 }
             });
             Some((row, extra.clone()?))

@@ -5,25 +5,27 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::anchor::Anchor;
+use super::forecast::Scenario;
 use super::forecast::{Forecast, Tables};
 use super::other_policy::ExtraMisses;
 use super::reference::Reference;
-use super::simulated_rows::Simulated;
 use crate::advice::{FullMemcached, ServerKind};
 use crate::error::SizingError;
 use crate::fit::described::Described;
+use crate::fit::described::Simulation;
 use crate::fit::evidence::Sources;
 use crate::fit::fitted::Fitted;
-use crate::fit::simulation::Miniature;
+use crate::fit::source_notes::SIMULATE_SALE;
 use crate::fit::source_notes::{Doubt, Notes, SCHEDULED_WRITES, caveats, flaw_of_log};
 use crate::fit::today::Disagreement;
 use crate::log::Log;
 use crate::miss_curve::MissCurve;
 use crate::sample::capture::Capture;
 use crate::sample::watch::length::Turnover;
-use crate::scaled_traffic::Replay;
 use crate::watch::census::Census;
 use crate::watch::watched::Watched;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_simulator::steady_curve::{SteadyCache, SteadyCurve, Unsettled};
 
 #[derive(Debug)]
 pub struct Predictor {
@@ -32,15 +34,48 @@ pub struct Predictor {
     pub(super) anchor: Option<Anchor>,
     /// Present if today's server evicts.
     pub(crate) turnover: Option<Turnover>,
-    pub(crate) replay: Replay,
     pub(crate) simulated: Option<Simulated>,
-    pub(super) miniature: Miniature,
     pub notes: Notes,
     pub(super) tables: RefCell<Tables>,
     /// The references that were computed so far, by policy.
     pub(super) references: RefCell<BTreeMap<String, Rc<Reference>>>,
     /// The comparisons of policies with LRU that were simulated so far.
     pub(super) policy_trials: RefCell<BTreeMap<String, Option<ExtraMisses>>>,
+}
+
+/// The simulation of a workload that has no formula.
+#[derive(Debug)]
+pub(crate) struct Simulated {
+    curve: Rc<SteadyCurve>,
+    /// Only the sale and today are simulated. Other traffic has the hit ratios of the nearer one.
+    sale_factor: f64,
+    /// Whether more traffic means more keys, instead of more requests for each.
+    pub(super) is_per_visitor: bool,
+    /// For each pattern, the size of its keys divided by the simulated one.
+    pub(super) size_factors: Vec<f64>,
+}
+
+impl Simulated {
+    /// Returns the caches, and the multiple of the workload's rates that they have got.
+    pub(super) fn caches(
+        &self,
+        scenario: &Scenario,
+        busier: f64,
+    ) -> Result<(Vec<SteadyCache>, f64), Unsettled> {
+        let is_near_sale =
+            (scenario.factor / self.sale_factor).ln().abs() < scenario.factor.ln().abs();
+        let factor = if self.is_per_visitor {
+            1.0
+        } else if is_near_sale {
+            busier * self.sale_factor
+        } else {
+            busier
+        };
+        Ok((
+            self.curve.caches(factor, &scenario.policy.replayed().0)?,
+            factor,
+        ))
+    }
 }
 
 impl Predictor {
@@ -98,10 +133,7 @@ impl Predictor {
         traffic_factor: f64,
     ) -> Result<Self, SizingError> {
         SizingError::check_traffic_factor(traffic_factor)?;
-        let mut first = Self::of_model(
-            Fitted::of_workload(sources, workload, traffic_factor),
-            (sources.replay, sources.miniature),
-        );
+        let mut first = Self::of_model(Fitted::of_workload(sources, workload, traffic_factor));
         let mut notes = Notes::default();
         if let Some(simulation) = &workload.simulation {
             first.simulate(sources, simulation, traffic_factor, &mut notes);
@@ -117,15 +149,67 @@ impl Predictor {
         })
     }
 
-    pub(super) fn of_model(fitted: Fitted, (replay, miniature): (Replay, Miniature)) -> Self {
+    /// Lets the simulator give the figures from now on, or notes why it cannot.
+    fn simulate(
+        &mut self,
+        sources: &Sources<'_>,
+        simulation: &Simulation,
+        sale_factor: f64,
+        notes: &mut Notes,
+    ) {
+        let all_grow = |growth| {
+            let mut options = self.fitted.patterns.iter().map(|pattern| pattern.options);
+            options.all(|options| {
+                options.growth == growth
+                    && options.new_ttl_s.is_none()
+                    && options.constant_share == 0.0
+            })
+        };
+        let mut simulated = Simulated {
+            curve: Rc::clone(&simulation.curve),
+            sale_factor,
+            is_per_visitor: all_grow(KeyGrowth::PerVisitor),
+            size_factors: Vec::new(),
+        };
+        let caches = simulated.caches(&self.scenario(sale_factor), self.fitted.today.busier);
+        let (cache, failure) = match caches {
+            Ok((mut caches, _)) if simulated.is_per_visitor || all_grow(KeyGrowth::Same) => (caches.pop(), None),
+            Ok((mut caches, _)) => (caches.pop(), Some("a simulation cannot follow `--ttl`, `--constant` or different kinds of `--growth`".to_owned())),
+            Err(Unsettled { reason, cache }) => (cache, Some(reason)),
+        };
+        if let Some(cache) = cache {
+            simulated.size_factors = self.fitted.resize(sources, &cache);
+        }
+        match (failure, simulation.obstacle) {
+            (None, obstacle) => {
+                let obstacle = obstacle.unwrap_or("it reads keys in a sequence");
+                notes.sources.push(format!("The hit ratios and the memory come from a simulation of the workload, because {obstacle}."));
+                self.simulated = Some(simulated);
+            }
+            (Some(failure), Some(obstacle)) => {
+                notes.caveats.push(format!(
+                    "The figures are rough. No formula holds for the workload, because {obstacle}, and {failure}."
+                ));
+                let why = "the workload could not be simulated to a steady state";
+                notes.doubts.push(Doubt::new(why, SIMULATE_SALE));
+            }
+            (Some(_), None) => {
+                for pattern in &mut self.fitted.patterns {
+                    let usage = pattern.population.grid.usage;
+                    pattern.options.is_kept |= usage.sequence_jitter.is_some() && usage.reads > 0.0;
+                }
+                notes.sources.push("Keys that are read in a sequence hardly hit unless all of them fit, so the plan keeps them.".to_owned());
+            }
+        }
+    }
+
+    pub(super) fn of_model(fitted: Fitted) -> Self {
         Self {
             fitted,
             watched: None,
             anchor: None,
             turnover: None,
             simulated: None,
-            miniature,
-            replay,
             notes: Notes::default(),
             tables: RefCell::default(),
             references: RefCell::default(),
@@ -136,7 +220,7 @@ impl Predictor {
     fn of_all(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
         let (fitted, mut notes) = Fitted::new(sources, traffic_factor)?;
         // The last step of the fit needs what the model says about today.
-        let first = Self::of_model(fitted, (sources.replay, sources.miniature));
+        let first = Self::of_model(fitted);
         let has_expired = first.fitted.reading.uses_sample && !sources.is_dump;
         let fitted = if let Some(counted) = first.fitted.counted_misses {
             let curve = first.as_recorded().modelled_curve(&first);
@@ -188,7 +272,6 @@ impl Predictor {
             sources.log,
             &self.scenario(1.0).policy,
             assumed,
-            self.replay,
         );
         let fitted = self.fitted.with_growth(&census);
         let mut notes = self.notes;

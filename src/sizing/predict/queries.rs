@@ -2,7 +2,7 @@
 
 use super::forecast::Scenario;
 use crate::fit::fitted::FittedPattern;
-use crate::key_growth::KeyGrowth;
+use cachebench_formulas::key_growth::KeyGrowth;
 
 /// The load of the database that a pattern causes.
 #[derive(Debug, Clone, Copy, Default)]

@@ -8,11 +8,11 @@ use super::predictor::Predictor;
 use super::unobserved::larger_multiples;
 use crate::answer::Estimate;
 use crate::fit::uncertainty::POLICY_EFFECT_ERROR;
-use crate::key_growth::KeyGrowth;
 use crate::miss_curve::{MissCurve, MissPoint, combined};
-use crate::model::members::sorted;
-use crate::policy::Policy;
 use crate::watch::observed::Point;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::sorted;
+use cachebench_formulas::policy::Policy;
 
 /// Keeps quotients of miss ratios finite.
 const TINY: f64 = 1e-9;

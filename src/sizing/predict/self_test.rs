@@ -4,10 +4,10 @@ use super::predictor::Predictor;
 use crate::answer::SelfTestPoint;
 use crate::fit::evidence::{Given, PatternOptions, Sources};
 use crate::fit::fitted::Fitted;
-use crate::key_growth::KeyGrowth;
 use crate::log::bursts::Peaks;
 use crate::log::footprint_curve::misses_with;
 use crate::popularity::scattered;
+use cachebench_formulas::key_growth::KeyGrowth;
 
 /// The sizes of the caches whose hit ratios are predicted, as shares of the memory of all keys.
 const TESTED_SIZES: [f64; 7] = [0.01, 0.03, 0.06, 0.1, 0.2, 0.3, 0.5];

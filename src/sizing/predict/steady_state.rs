@@ -10,8 +10,8 @@ use crate::answer::{Curve, CurvePoint};
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::fit::fitted::FittedPattern;
 use crate::fit::reading::FULL;
-use crate::model::members::{Between, Members};
-use crate::policy::Policy;
+use cachebench_formulas::members::{Between, Members};
+use cachebench_formulas::policy::Policy;
 
 /// The factor by which the odds of a miss may be off in a rough estimate. On real servers, they were by 3 to 7.
 const ROUGH_FACTOR: f64 = 5.0;

@@ -3,13 +3,13 @@
 use super::forecast::Forecast;
 use super::predictor::Predictor;
 use crate::fit::fitted::FittedPattern;
-use crate::key_growth::KeyGrowth;
-use crate::model::bisection::least;
-use crate::model::day::DAY_S;
-use crate::model::members::{MEMBERS, Members};
-use crate::model::rows::PRECISION;
-use crate::model::{Class, Model, Pattern, Usage};
-use crate::policy::Policy;
+use cachebench_formulas::bisection::least;
+use cachebench_formulas::day::DAY_S;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::members::{MEMBERS, Members};
+use cachebench_formulas::policy::Policy;
+use cachebench_formulas::rows::PRECISION;
+use cachebench_formulas::{Class, Model, Pattern, Usage};
 use cachebench_model::server_memory::ServerMemory;
 
 /// A class is left out if it has less than this share of the touches of its pattern, unless its keys are a fixed set.

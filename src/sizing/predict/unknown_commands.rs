@@ -1,8 +1,8 @@
 //! Whether the ranking of LRU and LFU depends on a number of commands that no source shows.
 
 use super::predictor::Predictor;
-use crate::policy::Policy;
 use crate::watch::commands::deciding_guess;
+use cachebench_formulas::policy::Policy;
 
 impl Predictor {
     /// Returns the sentences for [`super::outlook::Outlook::unranked`]. It runs several simulations.
@@ -34,14 +34,14 @@ impl Predictor {
         let mut baselines = None;
         deciding_guess(&names, &commands, |commands| {
             let baselines = baselines
-                .get_or_insert_with(|| evictable.baselines(&lfu, age_s, self.miniature))
+                .get_or_insert_with(|| evictable.baselines(&lfu, age_s))
                 .as_mut()?;
             for baseline in &mut *baselines {
                 for (pattern, place) in baseline.patterns.iter_mut().zip(&evictable.places) {
                     pattern.usage.commands = commands[*place];
                 }
             }
-            let extra = evictable.compare(baselines, &lfu, self.miniature)?;
+            let extra = evictable.compare(baselines, &lfu)?;
             Some(extra.values().map(|share| share.mean()).sum())
         })
     }

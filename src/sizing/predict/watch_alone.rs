@@ -7,10 +7,10 @@ use crate::chance::FIGURE_ERROR_MAX;
 use crate::fit::evidence::Sources;
 use crate::fit::source_notes::caveats;
 use crate::miss_curve::{MissCurve, MissPoint};
-use crate::policy::Policy;
 use crate::watch::census::Census;
 use crate::watch::observed::Point;
 use crate::watch::watched::Watched;
+use cachebench_formulas::policy::Policy;
 
 /// Returns `None` unless a watch has observed one of the `policies`, which are the usual ones if there are none. `reason` says why
 /// there is no model.
@@ -24,7 +24,7 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
     })?;
     let census = Census::of(capture)?;
     let today = sources.policy()?;
-    let watched = Watched::new(capture, &census, sources.log, &today, None, sources.replay).ok()?;
+    let watched = Watched::new(capture, &census, sources.log, &today, None).ok()?;
     let maxmemory = |multiple: f64| census.maxmemory(capture, multiple);
     let lasting = Some(watched.lasting.min(1.0)).filter(|share| *share > FIGURE_ERROR_MAX);
     let usual = today.clone().with_rivals(lasting.is_some());

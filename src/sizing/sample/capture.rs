@@ -10,7 +10,8 @@ use super::account::ReportedMemory;
 use super::key_sample::{KeySample, SampledKey};
 use super::watch::record::{Lookups, Watch};
 use crate::chance::FIGURE_ERROR_MAX;
-use crate::policy::Policy;
+use cachebench_formulas::policy::Policy;
+use cachebench_model::key_use::HotKey;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 
@@ -99,15 +100,6 @@ pub struct WeightedKey {
     pub name: Option<String>,
 }
 
-/// A key that a log reads often.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct HotKey {
-    /// The lowest 16 bits of the XXH3 hash of its name. They find it among the most read keys of the log, but are too few to restore the name.
-    pub checksum: u16,
-    /// The reply to MEMORY USAGE.
-    pub memory_bytes: u64,
-}
-
 /// A large key without its name.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FoundKey {
@@ -115,12 +107,6 @@ pub struct FoundKey {
     pub key: SampledKey,
     /// Like the checksum of a hot key.
     pub checksum: u16,
-}
-
-impl HotKey {
-    pub fn checksum(name: &[u8]) -> u16 {
-        xxhash_rust::xxh3::xxh3_64(name) as u16
-    }
 }
 
 /// What a server, or all masters of a cluster together, did while a sample was taken.

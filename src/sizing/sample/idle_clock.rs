@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::capture::Capture;
 use crate::chance::ENOUGH;
-use crate::model::members::sorted;
+use cachebench_formulas::members::sorted;
 use cachebench_model::stats::format;
 
 /// After so many seconds, which are 194 days, an idle time is 0 again.

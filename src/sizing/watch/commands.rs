@@ -1,9 +1,9 @@
 //! The commands of the touches that a watch shows. An idle time is the same after one command as after several.
 
 use crate::log::Log;
-use crate::model::Commands;
 use crate::sample::capture::Capture;
 use crate::sample::watch::record::{AccessSource, Watch};
+use cachebench_formulas::Commands;
 
 /// Returns them for each pattern of the watch.
 pub(super) fn of(watch: &Watch, capture: &Capture, log: Option<&Log>) -> Vec<Commands> {

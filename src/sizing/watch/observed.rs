@@ -3,6 +3,7 @@
 //! Only differences between replays are used, and added to the misses that the server has counted. So what the polls cannot see, such
 //! as lookups of keys that are never stored, stays the same in every cache.
 
+use cachebench_simulator::scaled_model;
 use std::cell::RefCell;
 
 use super::census::{Census, Counted, KNOWN_SHARE_MIN, Period};
@@ -10,10 +11,10 @@ use super::miss_costs::{MissCosts, misses_per_refill};
 use super::traffic::{self, PATTERNS};
 use crate::answer::Estimate;
 use crate::miss_curve::combined;
-use crate::model::Commands;
-use crate::policy::Policy;
 use crate::sample::watch::record::AccessSource;
-use crate::scaled_traffic::{Replay, ScaledTraffic};
+use cachebench_formulas::Commands;
+use cachebench_formulas::policy::Policy;
+use cachebench_formulas::scaled_traffic::ScaledTraffic;
 
 const SIZES_PER_DOUBLING: f64 = 3.0;
 /// No more than so many doublings are replayed on each side of today's size.
@@ -48,7 +49,6 @@ struct Part {
 pub(crate) struct Observed {
     parts: Vec<Part>,
     periods: Vec<Period>,
-    replay: Replay,
     costs: MissCosts,
     /// Without a log, how often a missing key is looked up.
     repeats: f64,
@@ -76,7 +76,6 @@ impl Observed {
         costs: MissCosts,
         commands: &[Commands],
         assumed: Option<[f64; 2]>,
-        replay: Replay,
     ) -> Option<Self> {
         let (reach, segments) = (census.reach()?, &census.segments);
         let longest = segments
@@ -110,7 +109,6 @@ impl Observed {
         let mut observed = Self {
             parts: parts.collect(),
             periods: census.periods().cloned().collect(),
-            replay,
             costs,
             repeats: 1.0,
             brief: 1.0,
@@ -196,7 +194,7 @@ impl Observed {
         for part in &self.parts {
             let mut traffic = part.traffic.borrow_mut();
             traffic.cache_bytes = (multiple * part.today_bytes) as u64;
-            for counts in (self.replay)(&traffic, &policy.0)?.chunks(PATTERNS) {
+            for counts in scaled_model::misses(&traffic, &policy.0)?.chunks(PATTERNS) {
                 let weights = &self.costs.misses;
                 all.push(
                     counts

@@ -4,9 +4,9 @@ use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::census::Counted;
-use crate::model::members::quantile;
 use crate::sample::watch::record::{Access, AccessSource, KeyState, Poll};
-use crate::scaled_traffic::{ScaledTraffic, Touch};
+use cachebench_formulas::members::quantile;
+use cachebench_formulas::scaled_traffic::{ScaledTraffic, Touch};
 
 /// The misses are counted for each period and pattern.
 pub(super) const PATTERNS: usize = 1 << u8::BITS;

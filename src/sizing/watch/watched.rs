@@ -6,12 +6,11 @@ use super::miss_costs::MissCosts;
 use super::observed::Observed;
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::log::Log;
-use crate::model::Commands;
-use crate::policy::Policy;
 use crate::sample::capture::Capture;
 use crate::sample::watch::length::Turnover;
 use crate::sample::watch::record::{Lookups, Watch};
-use crate::scaled_traffic::Replay;
+use cachebench_formulas::Commands;
+use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::format;
 
 /// The hit ratio is shown for so many periods, and the busiest of as many, each of at least a minute, is today's busiest time.
@@ -45,7 +44,6 @@ impl Watched {
         log: Option<&Log>,
         policy: &Policy,
         assumed: Option<[f64; 2]>,
-        replay: Replay,
     ) -> Result<Self, &'static str> {
         if capture
             .watch
@@ -71,7 +69,7 @@ impl Watched {
             .map(|(_, lookups)| lookups.count() / lookups.seconds);
         let commands = commands::of(watch, capture, log);
         Ok(Self {
-            observed: Observed::new(census, policy.replayed(), costs, &commands, assumed, replay)
+            observed: Observed::new(census, policy.replayed(), costs, &commands, assumed)
                 .ok_or("no lookups")?,
             patterns: watch.patterns.clone(),
             commands,

@@ -2,12 +2,12 @@
 
 pub(crate) mod sources;
 
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_model::key_use::Action;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::answer::{Answer, Goal, MemoryPartKind};
 use cachebench_sizing::fit::evidence::Given;
 use cachebench_sizing::fit::sampled_keys::check_sample;
-use cachebench_sizing::key_growth::KeyGrowth;
-use cachebench_sizing::log::touches::Action;
 use cachebench_sizing::order::plan::{PlanRequest, Wishes, plan_with};
 use cachebench_sizing::order::price_list::PriceList;
 use cachebench_sizing::predict::predictor::Predictor;

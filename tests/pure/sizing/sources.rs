@@ -1,12 +1,13 @@
 //! Gives generated requests or a generated sample of keys to the planner.
 
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_model::key_use::{Action, KeyUse};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::answer::{Answer, Curve, Estimate};
 use cachebench_sizing::error::SizingError;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::log::Log;
-use cachebench_sizing::log::touches::{Action, KeyUse, TouchCollector};
+use cachebench_sizing::log::touches::TouchCollector;
 use cachebench_sizing::order::plan::{PlanRequest, Wishes, plan_with};
 use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_sizing::sample::capture::Capture;
@@ -45,8 +46,6 @@ impl Source {
             },
             server: ServerMemory::Redis88,
             convert: |_, _, _, _| None,
-            replay: cachebench_simulator::scaled_model::misses,
-            miniature: cachebench_simulator::miniature::misses_per_s,
             options: &|_| PatternOptions {
                 growth: self.growth,
                 ..PatternOptions::default()

@@ -7,7 +7,6 @@ use std::path::Path;
 use cachebench_model::plan::TraceFormat as Format;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::answer::Answer;
-use cachebench_sizing::log::touches;
 use cachebench_sizing::order::plan::PlanRequest;
 use cachebench_traces::trace::{Action, Key, Trace};
 
@@ -59,7 +58,12 @@ fn plan_from_a_sixth(path: &Path, seed: u64) -> Answer {
         if (random >> 33).is_multiple_of(6) {
             let fresh = numbers.len() as u32;
             let key = *numbers.entry(id).or_insert(fresh);
-            log.add(request.at_ns / 1_000_000, touches::Action::Read, key, 100);
+            log.add(
+                request.at_ns / 1_000_000,
+                cachebench_model::key_use::Action::Read,
+                key,
+                100,
+            );
         }
     }
     let request = PlanRequest {

@@ -5,9 +5,9 @@ use super::timeline::STEP_SHARE;
 use crate::answer::Estimate;
 use crate::details::{LoadedKeys, Preload, Relief, SlowRise, Start};
 use crate::fit::fitted::Fitted;
-use crate::model::day::DAY_S;
 use crate::order::margin::cautious;
 use crate::order::warming::WARM;
+use cachebench_formulas::day::DAY_S;
 
 pub(super) struct Adviser<'a> {
     course: &'a Course<'a>,

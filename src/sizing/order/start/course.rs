@@ -4,12 +4,12 @@ use super::followed::{Followed, Lacking, Step};
 use super::past::Past;
 use super::room::Room;
 use super::timeline::{STEP_MAX_S, STEP_SHARE};
-use crate::model::day::DAY_S;
-use crate::model::history::GENERATIONS;
 use crate::order::situation::Outcome;
 use crate::predict::forecast::Forecast;
 use crate::predict::forecast::Scenario;
 use crate::predict::predictor::Predictor;
+use cachebench_formulas::day::DAY_S;
+use cachebench_formulas::history::GENERATIONS;
 
 /// Misses and requests to the database per second.
 #[derive(Debug, Clone, Copy, Default)]

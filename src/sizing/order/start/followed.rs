@@ -4,9 +4,9 @@
 //! gives the steady state.
 
 use super::stays::{Eviction, Stays};
-use crate::key_growth::KeyGrowth;
-use crate::model::formulas::ramp;
-use crate::model::{Class, Pattern, Usage};
+use cachebench_formulas::effects::ramp;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::{Class, Pattern, Usage};
 
 /// A step of time. Times are seconds since the start of the sale, and levels of traffic are shares of the sale's.
 #[derive(Debug, Clone, Copy)]

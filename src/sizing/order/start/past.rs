@@ -2,11 +2,11 @@
 
 use super::followed::{Followed, Lacking, Step};
 use super::timeline::{STEP_MAX_S, Timeline};
-use crate::key_growth::KeyGrowth;
-use crate::model::day::{DAY_S, Day};
-use crate::model::formulas::ages;
-use crate::model::history::GENERATIONS;
-use crate::model::{Class, Pattern};
+use cachebench_formulas::day::{DAY_S, Day};
+use cachebench_formulas::effects::ages;
+use cachebench_formulas::history::GENERATIONS;
+use cachebench_formulas::key_growth::KeyGrowth;
+use cachebench_formulas::{Class, Pattern};
 
 /// The days before the time 0.
 #[derive(Debug, Clone)]

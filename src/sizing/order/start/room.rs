@@ -3,9 +3,9 @@
 //! The keys that were touched within some time need as much memory as they do under steady traffic with the mean level of that time.
 
 use super::timeline::between;
-use crate::model::bisection::least;
 use crate::predict::forecast::{Forecast, Scenario};
 use crate::predict::predictor::Predictor;
+use cachebench_formulas::bisection::least;
 
 /// A pattern that can be evicted.
 struct Needs {

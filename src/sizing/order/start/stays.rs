@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::model::formulas::ramp;
+use cachebench_formulas::effects::ramp;
 
 /// The keys whose TTL began between two times. Towards the earlier one, they thin out at the rate `slope`.
 #[derive(Debug, Clone, Copy)]

@@ -1,6 +1,6 @@
 //! Steps of time, and the traffic in them.
 
-use crate::model::day::HOUR_S;
+use cachebench_formulas::day::HOUR_S;
 
 /// A step of time, or of a search, is this share of the way so far.
 pub(super) const STEP_SHARE: f64 = 0.125;

@@ -29,12 +29,12 @@ pub(super) fn pieces(
 }
 
 /// The ages in seconds for which caches are computed: three for each doubling from 1/32 s to a year.
-pub(crate) fn ages() -> impl Iterator<Item = f64> {
+pub fn ages() -> impl Iterator<Item = f64> {
     (-15..=75).map(|third| (f64::from(third) / 3.0).exp2())
 }
 
 /// Turns the values of exact LRU caches at successive [`ages`] into those of real servers. `add` adds a share of a row to a sum.
-pub(crate) fn with_sampled_eviction<Row: Clone>(
+pub fn with_sampled_eviction<Row: Clone>(
     exact: &[Row],
     zero: &Row,
     add: impl Fn(&mut Row, f64, &Row),
@@ -52,7 +52,7 @@ pub(crate) fn with_sampled_eviction<Row: Clone>(
 }
 
 /// The mean age of the caches in a row of [`with_sampled_eviction`], divided by the age of that row.
-pub(crate) fn sampled_eviction_age() -> f64 {
+pub fn sampled_eviction_age() -> f64 {
     let shares = EVICTION_SPREAD.iter().zip(0..);
     shares
         .map(|(share, later)| share * (f64::from(later) / 3.0).exp2())
@@ -61,26 +61,26 @@ pub(crate) fn sampled_eviction_age() -> f64 {
 
 /// How one key of a class behaves.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Rates {
-    pub(crate) touches: f64,
-    pub(crate) deaths: f64,
+pub struct Rates {
+    pub touches: f64,
+    pub deaths: f64,
     /// Takes the place of [`Usage::first_reads`], which a sample does not show.
-    pub(crate) first_reads: f64,
+    pub first_reads: f64,
 }
 
 /// What a cache holds and does for each key that is in use. Keys that are out of use but still stored are included.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct Effect {
-    pub(crate) keys: f64,
-    pub(crate) misses_per_s: f64,
-    pub(crate) evicted_per_s: f64,
-    pub(crate) expired_per_s: f64,
+pub struct Effect {
+    pub keys: f64,
+    pub misses_per_s: f64,
+    pub evicted_per_s: f64,
+    pub expired_per_s: f64,
     /// Evictions of keys that would have been touched again before they expire.
-    pub(crate) lost_per_s: f64,
+    pub lost_per_s: f64,
 }
 
 impl Effect {
-    pub(crate) fn add(&mut self, share: f64, other: &Self) {
+    pub fn add(&mut self, share: f64, other: &Self) {
         self.keys += share * other.keys;
         self.misses_per_s += share * other.misses_per_s;
         self.evicted_per_s += share * other.evicted_per_s;
@@ -89,14 +89,14 @@ impl Effect {
     }
 
     /// Returns the keys with those that have expired but are not removed yet, of which there are `kept` for each that will expire.
-    pub(crate) fn keys_with_expired(&self, kept: f64) -> f64 {
+    pub fn keys_with_expired(&self, kept: f64) -> f64 {
         let removed = self.expired_per_s + self.evicted_per_s + f64::MIN_POSITIVE;
         self.keys * (1.0 + kept * self.expired_per_s / removed)
     }
 }
 
 /// The integral of exp(-rate t) from 0 to `time`.
-pub(crate) fn ramp(rate: f64, time: f64) -> f64 {
+pub fn ramp(rate: f64, time: f64) -> f64 {
     let rate = rate.max(1e-15);
     -(-rate * time).exp_m1() / rate
 }
@@ -142,14 +142,14 @@ impl Stay {
 }
 
 /// One key of a class in a cache with a given age.
-pub(crate) struct Cached {
+pub struct Cached {
     rates: Rates,
     usage: Usage,
     stay: Stay,
     /// The chance that the key is not in the cache.
     absent: f64,
     /// Writes per second that start a TTL, or that store a missing key.
-    pub(crate) starts_per_s: f64,
+    pub starts_per_s: f64,
     /// Other touches of the stored key per second, divided by the mean time of a stay.
     pub(super) keeping: f64,
     /// The rate of touches, deletions and deaths together.
@@ -157,7 +157,7 @@ pub(crate) struct Cached {
 }
 
 impl Cached {
-    pub(crate) fn new(rates: Rates, mut usage: Usage, age: f64) -> Self {
+    pub fn new(rates: Rates, mut usage: Usage, age: f64) -> Self {
         if usage.stale_s.is_finite() {
             // With this sliding TTL, a key is missing as often as if only stale hits restarted its own.
             let stale_s = usage.stale_s.min(usage.ttl_s);
@@ -218,7 +218,7 @@ impl Cached {
         dead * (until_s - from_s) + (1.0 - dead) * waiting
     }
 
-    pub(crate) fn effect(&self) -> Effect {
+    pub fn effect(&self) -> Effect {
         if let Some(jitter) = self.usage.sequence_jitter {
             let [keys, absent] =
                 sequence::stored_and_absent(self.rates.touches, self.usage, jitter, self.stay.age);

@@ -7,16 +7,16 @@ use cachebench_model::{Family, PolicyKind};
 pub struct Policy(pub String);
 
 impl Policy {
-    pub(super) fn all_keys() -> Self {
+    pub fn all_keys() -> Self {
         Self("allkeys-lru".to_owned())
     }
 
-    pub(super) fn keys_with_ttl() -> Self {
+    pub fn keys_with_ttl() -> Self {
         Self("volatile-lru".to_owned())
     }
 
     /// LRU among the keys that this policy may evict.
-    pub(crate) fn lru(&self) -> Self {
+    pub fn lru(&self) -> Self {
         if self.evicts_only_with_ttl() {
             Self::keys_with_ttl()
         } else {
@@ -24,7 +24,7 @@ impl Policy {
         }
     }
 
-    pub(crate) fn lfu_among(names: &[String]) -> Option<Self> {
+    pub fn lfu_among(names: &[String]) -> Option<Self> {
         names
             .iter()
             .find(|name| PolicyKind::of(name).family == Family::Lfu)
@@ -42,7 +42,7 @@ impl Policy {
     }
 
     /// This policy, and LRU and LFU among the keys that it may evict, or among all keys if it `spares_many`.
-    pub(crate) fn with_rivals(self, spares_many: bool) -> Vec<String> {
+    pub fn with_rivals(self, spares_many: bool) -> Vec<String> {
         let scope = if self.evicts_only_with_ttl() && !spares_many {
             "volatile"
         } else {

@@ -3,7 +3,7 @@
 use std::ops::{Index, IndexMut};
 
 /// Number of fits.
-pub(crate) const MEMBERS: usize = 32;
+pub const MEMBERS: usize = 32;
 
 /// Repeats a statement for each member. Most of the time of a fit is spent here, and without optimization a loop would take ten
 /// times as long.
@@ -21,11 +21,11 @@ macro_rules! for_each_member {
 
 /// A number for each fit.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct Members(pub(crate) [f64; MEMBERS]);
+pub struct Members(pub [f64; MEMBERS]);
 
 impl Members {
     /// Sums up the keys of all classes, each multiplied by the figure of its class.
-    pub(crate) fn sum_over<C>(classes: &[C], keys: &[Self], figure: impl Fn(&C) -> f64) -> Self {
+    pub fn sum_over<C>(classes: &[C], keys: &[Self], figure: impl Fn(&C) -> f64) -> Self {
         let mut sum = Self::ZERO;
         for (class, keys) in classes.iter().zip(keys) {
             sum.add_scaled(figure(class), keys);
@@ -33,49 +33,49 @@ impl Members {
         sum
     }
 
-    pub(crate) const ZERO: Self = Self([0.0; MEMBERS]);
+    pub const ZERO: Self = Self([0.0; MEMBERS]);
 
-    pub(crate) fn all(value: f64) -> Self {
+    pub fn all(value: f64) -> Self {
         Self([value; MEMBERS])
     }
 
-    pub(crate) fn of(value: impl FnMut(usize) -> f64) -> Self {
+    pub fn of(value: impl FnMut(usize) -> f64) -> Self {
         Self(std::array::from_fn(value))
     }
 
     #[inline]
-    pub(crate) fn add_scaled(&mut self, factor: f64, other: &Self) {
+    pub fn add_scaled(&mut self, factor: f64, other: &Self) {
         for_each_member!(M => self.0[M] += factor * other.0[M]);
     }
 
     #[inline]
-    pub(crate) fn add_product(&mut self, first: &Self, second: &Self) {
+    pub fn add_product(&mut self, first: &Self, second: &Self) {
         for_each_member!(M => self.0[M] += first.0[M] * second.0[M]);
     }
 
     /// Returns `self` divided by `other`, which may be 0.
     #[inline]
-    pub(crate) fn over(mut self, other: &Self) -> Self {
+    pub fn over(mut self, other: &Self) -> Self {
         for_each_member!(M => self.0[M] /= other.0[M] + 1e-30);
         self
     }
 
-    pub(crate) fn times(&self, factor: f64) -> Self {
+    pub fn times(&self, factor: f64) -> Self {
         let mut product = Self::ZERO;
         product.add_scaled(factor, self);
         product
     }
 
-    pub(crate) fn quantile(mut self, share: f64) -> f64 {
+    pub fn quantile(mut self, share: f64) -> f64 {
         self.0.sort_by(f64::total_cmp);
         quantile(&self.0, share)
     }
 
-    pub(crate) fn mean(self) -> f64 {
+    pub fn mean(self) -> f64 {
         self.0.iter().sum::<f64>() / MEMBERS as f64
     }
 
-    pub(crate) fn median(self) -> f64 {
+    pub fn median(self) -> f64 {
         self.quantile(0.5)
     }
 }
@@ -95,7 +95,7 @@ impl IndexMut<usize> for Members {
 }
 
 /// Returns the value below which `share` of the `sorted` values lie, or 0 without values.
-pub(crate) fn quantile(sorted: &[f64], share: f64) -> f64 {
+pub fn quantile(sorted: &[f64], share: f64) -> f64 {
     let place = share * sorted.len().saturating_sub(1) as f64;
     let at = |place: f64| sorted.get(place as usize).copied().unwrap_or(0.0);
     let (below, above) = (at(place.floor()), at(place.ceil()));
@@ -104,7 +104,7 @@ pub(crate) fn quantile(sorted: &[f64], share: f64) -> f64 {
 
 /// A position between two successive rows of a table.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Between {
+pub struct Between {
     below: usize,
     above: usize,
     part: f64,
@@ -112,7 +112,7 @@ pub(crate) struct Between {
 
 impl Between {
     /// Finds for each member where the rising `table` reaches `target`. Positions outside of the table are moved to its ends.
-    pub(crate) fn find(table: &[Members], target: f64) -> [Self; MEMBERS] {
+    pub fn find(table: &[Members], target: f64) -> [Self; MEMBERS] {
         std::array::from_fn(|member| {
             let next = table.partition_point(|row| row[member] < target);
             let above = next.min(table.len().saturating_sub(1));
@@ -128,18 +128,18 @@ impl Between {
     }
 
     /// Interpolates between the values that `row` returns for the two rows.
-    pub(crate) fn value(self, row: impl Fn(usize) -> f64) -> f64 {
+    pub fn value(self, row: impl Fn(usize) -> f64) -> f64 {
         row(self.below) * (1.0 - self.part) + row(self.above) * self.part
     }
 }
 
-pub(crate) fn sorted(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
+pub fn sorted(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
     let mut values = Vec::from_iter(values);
     values.sort_unstable_by(f64::total_cmp);
     values
 }
 
 /// Returns 0 if there are no values.
-pub(crate) fn median(values: impl IntoIterator<Item = f64>) -> f64 {
+pub fn median(values: impl IntoIterator<Item = f64>) -> f64 {
     quantile(&sorted(values), 0.5)
 }

@@ -5,15 +5,15 @@
 
 use super::Usage;
 use super::day::{Day, HOUR_S};
-use super::formulas::{Cached, Effect, Rates, pieces, ramp};
+use super::effects::{Cached, Effect, Rates, pieces, ramp};
 
 /// The steps begin this number of TTLs before the capture, with keys of all ages.
-pub(crate) const GENERATIONS: usize = 5;
+pub const GENERATIONS: usize = 5;
 /// A TTL is divided into hours, but into at least and at most these numbers of steps.
 pub(super) const STEPS: [f64; 2] = [8.0, 48.0];
 
 /// One key of a class in today's cache. All arguments are real times.
-pub(crate) struct History<'a> {
+pub struct History<'a> {
     day: &'a Day,
     ttl_s: f64,
     age: f64,
@@ -123,7 +123,7 @@ impl<'a> History<'a> {
 
     /// The stored keys whose idle time is between two numbers of seconds, and that had a TTL of more than `least_s` seconds at their
     /// last touch.
-    pub(crate) fn idle_with_ttl(&self, from_s: f64, until_s: f64, least_s: f64) -> f64 {
+    pub fn idle_with_ttl(&self, from_s: f64, until_s: f64, least_s: f64) -> f64 {
         if least_s >= self.ttl_s {
             return 0.0;
         }

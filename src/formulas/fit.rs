@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_distr::Gamma;
 
 use super::day::Day;
-use super::formulas::{Effect, ages, sampled_eviction_age, with_sampled_eviction};
+use super::effects::{Effect, ages, sampled_eviction_age, with_sampled_eviction};
 use super::grid::Grid;
 use super::members::{Between, MEMBERS, Members};
 use super::rows::{Row, deviance, trust, trust_in_counter};
@@ -23,13 +23,13 @@ const AGE_STEPS: usize = 10;
 
 /// A pattern with what logs and samples show of it.
 #[derive(Debug, Clone)]
-pub(crate) struct Observed {
-    pub(crate) grid: Grid,
-    pub(crate) rows: Vec<Row>,
+pub struct Observed {
+    pub grid: Grid,
+    pub rows: Vec<Row>,
     /// Rough counts that only guide where the fit begins.
-    pub(crate) start_rows: Vec<Row>,
+    pub start_rows: Vec<Row>,
     /// Whether the figures of the [`Server`] include this pattern.
-    pub(crate) is_counted: bool,
+    pub is_counted: bool,
 }
 
 impl Observed {
@@ -44,7 +44,7 @@ impl Observed {
 
 /// What the counters of a server count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Quantity {
+pub enum Quantity {
     Keys,
     Misses,
     /// Evicted and expired keys. Only their sum has a meaning, because a server also evicts keys that have expired.
@@ -63,13 +63,13 @@ impl Quantity {
 
 /// A number of keys, or a rate per second that was measured during `seconds`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Figure {
-    pub(crate) quantity: Quantity,
+pub struct Figure {
+    pub quantity: Quantity,
     /// The place of the only pattern that the figure counts; absent if it counts all.
-    pub(crate) pattern: Option<usize>,
-    pub(crate) value: f64,
+    pub pattern: Option<usize>,
+    pub value: f64,
     /// For a number of keys, the share of them that was counted.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
 }
 
 impl Figure {
@@ -80,7 +80,7 @@ impl Figure {
 
 /// What limits the keys of a server.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Limit {
+pub enum Limit {
     /// It evicts, and has room for this number of keys.
     Keys(f64),
     /// It does not evict, and has been filled for this number of seconds.
@@ -89,24 +89,24 @@ pub(crate) enum Limit {
 
 /// Today's server.
 #[derive(Debug, Clone)]
-pub(crate) struct Server {
-    pub(crate) limit: Limit,
+pub struct Server {
+    pub limit: Limit,
     /// Whether it evicts the oldest of a few random keys, instead of the oldest of all.
-    pub(crate) samples_keys: bool,
+    pub samples_keys: bool,
     /// The expired keys that its number of keys includes, for each key that will expire.
-    pub(crate) expired_kept: f64,
-    pub(crate) figures: Vec<Figure>,
+    pub expired_kept: f64,
+    pub figures: Vec<Figure>,
     /// Whether the figures were counted during the sample. Those that the user gives are less exact.
-    pub(crate) is_measured: bool,
+    pub is_measured: bool,
     /// By how many its keys grew per second, if that is known. It is then part of [`Quantity::Removed`]: expiries tell of the traffic
     /// one TTL ago, but with the growth they add up to what is stored now.
-    pub(crate) growth_per_s: Option<f64>,
-    pub(crate) day: Day,
+    pub growth_per_s: Option<f64>,
+    pub day: Day,
 }
 
 impl Server {
     /// The age of the exact LRU cache that comes closest to it.
-    pub(crate) fn mean_age(&self, fit: &Fit) -> f64 {
+    pub fn mean_age(&self, fit: &Fit) -> f64 {
         match self.limit {
             Limit::Keys(_) if self.samples_keys => fit.age * sampled_eviction_age(),
             _ => fit.age,
@@ -148,26 +148,26 @@ impl Server {
 }
 
 /// The keys, misses per second and removals per second, in the order of [`Quantity`].
-pub(crate) type Totals = [Members; 3];
+pub type Totals = [Members; 3];
 
 /// The result of a fit.
 #[derive(Debug, Clone)]
-pub(crate) struct Fit {
+pub struct Fit {
     /// For each pattern, the keys of each class.
-    pub(crate) keys: Vec<Vec<Members>>,
+    pub keys: Vec<Vec<Members>>,
     /// Misses per second that belong to no class: deletions that no source shows, and reads of keys that are never stored.
-    pub(crate) other_misses: Members,
+    pub other_misses: Members,
     /// For each pattern, the mean deviance of its counts. It is about 1 if the model explains them.
-    pub(crate) misfits: Vec<f64>,
+    pub misfits: Vec<f64>,
     /// What each pattern adds to the figures of the server; 0 without a server.
-    pub(crate) today: Vec<Totals>,
+    pub today: Vec<Totals>,
     /// The age of today's server in seconds; 0 without a server.
-    pub(crate) age: f64,
+    pub age: f64,
 }
 
 impl Fit {
     /// Returns what the model expects for a figure of the server.
-    pub(crate) fn expected(&self, quantity: Quantity, pattern: Option<usize>) -> Members {
+    pub fn expected(&self, quantity: Quantity, pattern: Option<usize>) -> Members {
         let mut sum = match (quantity, pattern) {
             (Quantity::Misses, None) => self.other_misses,
             _ => Members::ZERO,
@@ -202,7 +202,7 @@ struct Part {
 }
 
 /// Fits all `patterns` together in this number of `steps`.
-pub(crate) fn fit(patterns: &[Observed], server: Option<&Server>, steps: usize) -> Fit {
+pub fn fit(patterns: &[Observed], server: Option<&Server>, steps: usize) -> Fit {
     let mut random = Random::seed_from_u64(SEED);
     let figures = server.map_or(&[][..], |server| &server.figures);
     let trust = if server.is_some_and(|server| server.is_measured) {

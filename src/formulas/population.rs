@@ -122,13 +122,13 @@ impl Commands {
         per_store: 1.0,
         is_guess: false,
     };
-    pub(crate) const TWO_TO_STORE: Self = Self {
+    pub const TWO_TO_STORE: Self = Self {
         per_store: 2.0,
         ..Self::ONE
     };
 
     /// What the reply to TYPE implies. A collection gets its TTL from a command of its own, and a string may.
-    pub(crate) fn implied(value_type: &str, has_ttl: bool) -> Self {
+    pub fn implied(value_type: &str, has_ttl: bool) -> Self {
         let is_collection = !matches!(value_type, "string" | "");
         if is_collection && has_ttl {
             Self::TWO_TO_STORE
@@ -149,7 +149,7 @@ impl Default for Usage {
 
 impl Usage {
     /// Keys without a TTL that are read, and stored after a miss.
-    pub(crate) const CACHE_ASIDE: Self = Self {
+    pub const CACHE_ASIDE: Self = Self {
         ttl_s: f64::INFINITY,
         reads: 1.0,
         first_reads: 1.0,
@@ -164,7 +164,7 @@ impl Usage {
     };
 
     /// The usage in which stale keys count as missing, if there are such keys.
-    pub(crate) fn until_stale(self) -> Option<Self> {
+    pub fn until_stale(self) -> Option<Self> {
         self.stale_s.is_finite().then(|| Self {
             ttl_s: self.ttl_s.min(self.stale_s),
             stale_s: f64::INFINITY,
@@ -187,7 +187,7 @@ pub struct Class {
 
 impl Class {
     /// Returns the class at `factor` times the traffic.
-    pub(crate) fn grown(self, growth: KeyGrowth, factor: f64) -> Self {
+    pub fn grown(self, growth: KeyGrowth, factor: f64) -> Self {
         let (touches, deaths) = (self.touches_per_s, self.deaths_per_s);
         match growth {
             KeyGrowth::PerVisitor => Self {
@@ -205,7 +205,7 @@ impl Class {
         }
     }
 
-    pub(crate) fn reads_per_s(self, usage: Usage) -> f64 {
+    pub fn reads_per_s(self, usage: Usage) -> f64 {
         self.keys * (self.touches_per_s * usage.reads + self.deaths_per_s * usage.first_reads)
     }
 

@@ -1,8 +1,7 @@
 //! Requests for a small share of a server's keys. In a cache that is smaller by the same share, each key stays as long as in the whole
 //! one (C. Waldspurger et al., "Cache modeling and optimization using miniature simulations", USENIX ATC 2017).
 
-use super::model::{Commands, Pattern};
-use super::policy::Policy;
+use super::{Commands, Pattern};
 
 /// A lookup with its reaction, or a write alone.
 #[derive(Debug, Clone, Copy)]
@@ -28,17 +27,6 @@ pub struct ScaledTraffic {
     pub patterns: usize,
     pub commands: Vec<Commands>,
     pub cache_bytes: u64,
-}
-
-/// Returns the misses of each pattern under the eviction policy with this name, or `None` if that cannot be simulated.
-pub type Replay = fn(&ScaledTraffic, &str) -> Option<Vec<u32>>;
-
-pub(crate) fn can_simulate(replay: Replay, policy: &Policy) -> bool {
-    let no_traffic = ScaledTraffic {
-        cache_bytes: 1,
-        ..ScaledTraffic::default()
-    };
-    replay(&no_traffic, &policy.0).is_some()
 }
 
 /// Returns equally likely sizes of keys that have the pattern's mean memory.

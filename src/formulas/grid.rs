@@ -2,7 +2,7 @@
 
 use super::Usage;
 use super::day::Day;
-use super::formulas::{Cached, Effect, Rates};
+use super::effects::{Cached, Effect, Rates};
 use super::history::History;
 
 /// The slowest keys are touched this often in the longest time that the sources show.
@@ -14,7 +14,7 @@ const TOUCHES_IN_A_LIFE: [f64; 2] = [1.0 / 300.0, 3000.0];
 
 /// Which classes a pattern can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Lifetimes {
+pub enum Lifetimes {
     /// All keys stay in use for ever.
     Endless,
     /// A catalogue, in which some keys are in use only for a while.
@@ -25,33 +25,28 @@ pub(crate) enum Lifetimes {
 
 /// The times that the sources show.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Span {
+pub struct Span {
     /// The length of the log or the longest idle time, whichever is longer.
-    pub(crate) longest_s: f64,
+    pub longest_s: f64,
     /// The length of the log, or without a log the longest idle time.
-    pub(crate) detailed_s: f64,
+    pub detailed_s: f64,
     /// No key is touched more often per second.
-    pub(crate) fastest: f64,
+    pub fastest: f64,
     /// How often the mean key is touched again in a log; infinite without a log.
-    pub(crate) repeats: f64,
+    pub repeats: f64,
 }
 
 /// The classes of a pattern, and what touches do with its keys.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Grid {
-    pub(crate) classes: Vec<Rates>,
-    pub(crate) usage: Usage,
+pub struct Grid {
+    pub classes: Vec<Rates>,
+    pub usage: Usage,
     /// The TTLs in seconds, each with its share of the keys. They take the place of the TTL in `usage`.
-    pub(crate) ttls: Vec<(f64, f64)>,
+    pub ttls: Vec<(f64, f64)>,
 }
 
 impl Grid {
-    pub(crate) fn new(
-        lifetimes: Lifetimes,
-        span: Span,
-        usage: Usage,
-        ttls: Vec<(f64, f64)>,
-    ) -> Self {
+    pub fn new(lifetimes: Lifetimes, span: Span, usage: Usage, ttls: Vec<(f64, f64)>) -> Self {
         let fastest = span.fastest.max(1.0 / span.detailed_s);
         let slowest = SLOWEST.min(SLOWEST_OF_MEAN * span.repeats);
         let touches = steps(slowest / span.longest_s, 2.0 * fastest, 0.5, 100);
@@ -84,7 +79,7 @@ impl Grid {
     }
 
     /// Adds a second class for each one whose keys die, in which the first touch does not read. The fit then chooses between them.
-    pub(crate) fn allow_first_writes(&mut self) {
+    pub fn allow_first_writes(&mut self) {
         let dying = self.classes.iter().filter(|class| class.deaths > 0.0);
         let written: Vec<Rates> = dying
             .map(|class| Rates {
@@ -95,7 +90,7 @@ impl Grid {
         self.classes.extend(written);
     }
 
-    pub(crate) fn longest_ttl_s(&self) -> f64 {
+    pub fn longest_ttl_s(&self) -> f64 {
         self.ttls
             .iter()
             .map(|(ttl_s, _)| *ttl_s)
@@ -103,7 +98,7 @@ impl Grid {
     }
 
     /// Returns a key with these `rates` in a cache with this `age` once for each TTL, with the share of that TTL.
-    pub(crate) fn cached(&self, rates: Rates, age: f64) -> impl Iterator<Item = (f64, Cached)> {
+    pub fn cached(&self, rates: Rates, age: f64) -> impl Iterator<Item = (f64, Cached)> {
         self.ttls.iter().map(move |&(ttl_s, share)| {
             let usage = Usage {
                 ttl_s,
@@ -114,7 +109,7 @@ impl Grid {
     }
 
     /// The same after days with this curve.
-    pub(crate) fn histories<'a>(
+    pub fn histories<'a>(
         &'a self,
         day: &'a Day,
         rates: Rates,
@@ -129,7 +124,7 @@ impl Grid {
         })
     }
 
-    pub(crate) fn effect(&self, rates: Rates, age: f64) -> Effect {
+    pub fn effect(&self, rates: Rates, age: f64) -> Effect {
         let mut sum = Effect::default();
         for (share, cached) in self.cached(rates, age) {
             sum.add(share, &cached.effect());
@@ -138,7 +133,7 @@ impl Grid {
     }
 
     /// Returns the grid whose misses are the refills of this one, if stale hits are refilled too.
-    pub(crate) fn until_stale(&self) -> Option<Self> {
+    pub fn until_stale(&self) -> Option<Self> {
         let stale_s = self.usage.stale_s;
         self.usage.until_stale().map(|usage| Self {
             classes: self.classes.clone(),
@@ -152,7 +147,7 @@ impl Grid {
     }
 
     /// Returns the grid for a server that has been filled for only `oldest_s` seconds, in which longer TTLs have not ended yet.
-    pub(crate) fn within(&self, oldest_s: f64) -> Self {
+    pub fn within(&self, oldest_s: f64) -> Self {
         let ttl = |&(ttl_s, share): &(f64, f64)| match ttl_s > oldest_s {
             true => (f64::INFINITY, share),
             false => (ttl_s, share),

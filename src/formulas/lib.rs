@@ -1,21 +1,25 @@
 //! A model of the keys of a cache, and how it is fitted to what logs and samples show.
 //!
-//! The keys of each pattern fall into classes with fixed rates of touches and deaths ([`population`]). Everything that can be
-//! observed is linear in the numbers of keys in the classes ([`formulas`], [`rows`]), so only these numbers are fitted
+//! The keys of each pattern fall into classes with fixed rates of touches and deaths ([`Pattern`]). Everything that can be
+//! observed is linear in the numbers of keys in the classes ([`effects`], [`rows`]), so only these numbers are fitted
 //! ([`fit`]). Many [`members`] are fitted at once to randomly changed observations, and their spread is the uncertainty.
 //! They share one curve of the [`day`], which is corrected between fits ([`day_fit`]).
 
 pub mod bisection;
-pub(super) mod day;
-pub(super) mod day_fit;
-pub(super) mod fit;
-pub(super) mod formulas;
-pub(super) mod grid;
-pub(super) mod history;
+pub mod day;
+pub mod day_fit;
+pub mod effects;
+pub mod expired;
+pub mod fit;
+pub mod grid;
+pub mod history;
+pub mod key_growth;
 mod least_squares;
-pub(super) mod members;
+pub mod members;
+pub mod policy;
 mod population;
-pub(super) mod rows;
+pub mod rows;
+pub mod scaled_traffic;
 mod sequence;
 mod start;
 

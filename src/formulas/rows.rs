@@ -1,7 +1,7 @@
 //! What logs and samples show, as counts. Each count comes with what one key of each class is expected to add to it.
 
 use super::day::{Day, HOUR_S};
-use super::formulas::{Rates, ramp};
+use super::effects::{Rates, ramp};
 use super::grid::Grid;
 use super::history::STEPS;
 
@@ -16,18 +16,18 @@ const IDLE_STEP: f64 = 1.4;
 /// Fewer sampled keys are counted together with those that have the same idle time.
 const KEYS_MIN: f64 = 5.0;
 /// No count is trusted to better than this share, because no traffic follows the model exactly.
-pub(crate) const PRECISION: f64 = 0.02;
+pub const PRECISION: f64 = 0.02;
 /// The counters of a server are sums over all keys, which depend less on the details of the traffic.
 const COUNTER_PRECISION: f64 = 0.01;
 
 /// An observed count.
 #[derive(Debug, Clone)]
-pub(crate) struct Row {
-    pub(crate) observed: f64,
+pub struct Row {
+    pub observed: f64,
     /// The expected count for one key of each class.
-    pub(crate) per_key: Vec<f64>,
+    pub per_key: Vec<f64>,
     /// Whether the count mostly shows how popular keys are, and not how their touches are spread over time.
-    pub(crate) shows_popularity: bool,
+    pub shows_popularity: bool,
 }
 
 impl Row {
@@ -56,18 +56,18 @@ pub(super) fn deviance(observed: f64, expected: f64) -> f64 {
 }
 
 /// The touches of a pattern in a log.
-pub(crate) struct Touches<'a> {
+pub struct Touches<'a> {
     /// The number of the key and the time in seconds, sorted by both.
-    pub(crate) by_key: &'a [(u32, f64)],
-    pub(crate) seconds: f64,
+    pub by_key: &'a [(u32, f64)],
+    pub seconds: f64,
     /// The share of the keys of the pattern whose touches these are.
-    pub(crate) share: f64,
+    pub share: f64,
     /// Shorter gaps in seconds show how clients send their commands, and are counted together.
-    pub(crate) batch_s: f64,
+    pub batch_s: f64,
 }
 
 impl Touches<'_> {
-    pub(crate) fn rows(&self, classes: &[Rates]) -> Vec<Row> {
+    pub fn rows(&self, classes: &[Rates]) -> Vec<Row> {
         let gaps = self.gaps();
         let mut rows = Vec::new();
         let mut from_s = 0.0;
@@ -148,7 +148,7 @@ impl Touches<'_> {
 }
 
 /// The expected number of gaps shorter than `gap_s` that lie completely within a log of `seconds`.
-pub(crate) fn gaps_below(class: Rates, gap_s: f64, seconds: f64) -> f64 {
+pub fn gaps_below(class: Rates, gap_s: f64, seconds: f64) -> f64 {
     let events = class.touches + class.deaths;
     let shorter = -(-events * gap_s).exp_m1();
     class.touches * ((seconds - gap_s) * shorter + gap_s - ramp(events, gap_s))
@@ -189,18 +189,18 @@ fn poisson_tails(mean: f64) -> [f64; 128] {
 
 /// How the idle times of a sample are read.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct IdleTimes {
+pub struct IdleTimes {
     /// Sampled keys for each stored one.
-    pub(crate) share: f64,
+    pub share: f64,
     /// The age of the cache in seconds.
-    pub(crate) age: f64,
+    pub age: f64,
     /// By how many seconds the age was lower at the start of the sample, and higher at its end.
-    pub(crate) growing_s: f64,
+    pub growing_s: f64,
     /// Longer idle times are not used, because the server has evicted an unknown part of such keys. Infinite if it evicts none.
-    pub(crate) trusted_s: f64,
+    pub trusted_s: f64,
     /// Servers count whole seconds. A key with the reported idle time i has been idle for less than i plus this.
-    pub(crate) rounding_s: f64,
-    pub(crate) day: Day,
+    pub rounding_s: f64,
+    pub day: Day,
 }
 
 impl IdleTimes {
@@ -224,7 +224,7 @@ impl IdleTimes {
 
     /// Counts `keys` by their reported idle times, and by the TTLs that they had at their last touch between the ascending
     /// `limits_s`. Each key is a pair of these two times. The TTL tells a miss from a hit: after a miss, it is whole.
-    pub(crate) fn rows(
+    pub fn rows(
         self,
         grid: &Grid,
         keys: impl Iterator<Item = (f64, f64)>,
@@ -278,7 +278,7 @@ impl IdleTimes {
     }
 
     /// Returns ascending remaining TTLs between which the keys show when they were stored.
-    pub(crate) fn remaining_ends(self, grid: &Grid) -> Vec<f64> {
+    pub fn remaining_ends(self, grid: &Grid) -> Vec<f64> {
         let ttl_s = grid.longest_ttl_s();
         let within_s = self
             .trusted_s
@@ -296,7 +296,7 @@ impl IdleTimes {
     }
 
     /// Counts the keys by their ascending remaining TTLs.
-    pub(crate) fn stored_rows(self, grid: &Grid, remaining_s: &[f64], ends: &[f64]) -> Vec<Row> {
+    pub fn stored_rows(self, grid: &Grid, remaining_s: &[f64], ends: &[f64]) -> Vec<Row> {
         let below = |end: f64| remaining_s.partition_point(|left_s| *left_s <= end);
         let rows = ends.windows(2).map(|pair| Row {
             observed: (below(pair[1]) - below(pair[0])) as f64,

@@ -5,7 +5,7 @@ use rand::RngExt as _;
 use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand_distr::StandardNormal;
 
-use super::formulas::Rates;
+use super::effects::Rates;
 use super::least_squares::dot;
 use super::members::{MEMBERS, Members};
 use super::rows::{Row, deviance, trust};

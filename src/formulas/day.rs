@@ -2,14 +2,14 @@
 
 use std::f64::consts::TAU;
 
-pub(crate) const DAY_S: f64 = 86_400.0;
-pub(crate) const HOUR_S: f64 = DAY_S / 24.0;
+pub const DAY_S: f64 = 86_400.0;
+pub const HOUR_S: f64 = DAY_S / 24.0;
 /// The logarithm of the traffic is a sum of this number of waves: a cosine and a sine for each whole fraction of a day.
 pub(super) const WAVES: usize = 10;
 
 /// The traffic at each time of day, divided by that of the capture. The default is even traffic.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Day {
+pub struct Day {
     /// The height of each wave, divided by what is usual for it.
     pub(super) waves: [f64; WAVES],
     /// For each full hour before the capture, the traffic and [`Self::worth_s`].
@@ -28,7 +28,7 @@ impl Day {
     }
 
     /// Lets no hour be busier than those of the last `seconds`. Waves that follow a steep rise overshoot where no key shows them.
-    pub(crate) fn shown_in(&self, seconds: f64) -> Self {
+    pub fn shown_in(&self, seconds: f64) -> Self {
         Self::up_to(self.waves, self.busiest(seconds).1)
     }
 
@@ -49,21 +49,21 @@ impl Day {
     }
 
     /// Whether keys that stay for `seconds` can show how the traffic changes from one hour to the next.
-    pub(crate) fn shows_in(seconds: f64) -> bool {
+    pub fn shows_in(seconds: f64) -> bool {
         (seconds / HOUR_S).round() >= 1.0
     }
 
-    pub(crate) fn is_even(&self) -> bool {
+    pub fn is_even(&self) -> bool {
         self.waves == [0.0; WAVES]
     }
 
     /// Negative times are before the capture.
-    pub(crate) fn at(&self, seconds_after_capture: f64) -> f64 {
+    pub fn at(&self, seconds_after_capture: f64) -> f64 {
         self.before(-seconds_after_capture).0
     }
 
     /// Returns how long the traffic of the last `seconds` would take at the rate of the capture.
-    pub(crate) fn worth_s(&self, seconds: f64) -> f64 {
+    pub fn worth_s(&self, seconds: f64) -> f64 {
         match seconds.is_finite() {
             true => self.before(seconds).1,
             false => seconds,
@@ -81,7 +81,7 @@ impl Day {
     }
 
     /// Returns how many hours ago the busiest of the last `seconds` were, and their traffic.
-    pub(crate) fn busiest(&self, seconds: f64) -> (u32, f64) {
+    pub fn busiest(&self, seconds: f64) -> (u32, f64) {
         let hours = (0..24).take_while(|hour| f64::from(*hour) * HOUR_S <= seconds);
         let hours = hours.map(|hour| (hour, self.at(-f64::from(hour) * HOUR_S)));
         hours.max_by(|a, b| a.1.total_cmp(&b.1)).unwrap_or((0, 1.0))

@@ -31,7 +31,7 @@ struct Major {
 
 /// Returns a better curve than that of `server`, or nothing if even traffic is more likely. `sampled` returns for the place of a
 /// pattern the rows of its sample, which are its last ones, in a cache that is so many times as old.
-pub(crate) fn corrected(
+pub fn corrected(
     patterns: &[Observed],
     server: &Server,
     fit: &Fit,
