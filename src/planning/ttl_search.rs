@@ -246,6 +246,7 @@ fn keep_found(
 mod tests {
     use super::*;
     use crate::steady::{Caches, computed};
+    use cachebench_simulator::miniature::ROUGH;
     use cachebench_simulator::{SimulateError, loads, variants};
 
     /// Searches for 100,000 equally popular keys with 1,000 reads per second, and returns the variants whose verdicts hold.
@@ -259,11 +260,10 @@ mod tests {
             loads::for_each(
                 &cachebench_workload::parse(&yaml).unwrap(),
                 |plan| -> Result<_, SimulateError> {
-                    computed::recording(Caches::new(
-                        &plan,
-                        &variants::of_workload(&plan, None)?,
-                        None,
-                    ))
+                    computed::with_effort(
+                        Caches::new(&plan, &variants::of_workload(&plan, None)?, None),
+                        ROUGH,
+                    )
                 },
             )
         });
@@ -297,7 +297,7 @@ mod tests {
                 cache,
                 "server.evicted_keys == 0, day.misses_per_second <= 870/s"
             ),
-            ["ttl 15s"]
+            ["ttl 15s"; 2]
         );
     }
 

@@ -41,7 +41,7 @@ use cachebench_loadgen::written_keys::written_keys;
 use cachebench_loadgen::{KeyHistory, LoadError};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Directive, Load, Operation, Plan, Target};
-use cachebench_model::recording::peaks;
+use cachebench_model::recording::parallel_misses;
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
 use cachebench_targets::{Info, LocalSocket, Polled, Removals, RunningTarget, Sampled, Watch};
@@ -101,7 +101,7 @@ impl Run<'_> {
                 guarded::unless_out_of_memory(&mut state.server, "after its phases", result).err()
             }
         };
-        peaks::add_up_parallel(self.plan, &mut state.repetition.phases);
+        parallel_misses::add_up(self.plan, &mut state.repetition.phases);
         self.look_at_evicted_others(&state);
         self.observer.on_step("cleaning up");
         let was_full = room(self.plan, &state.repetition).is_some();

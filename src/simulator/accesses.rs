@@ -9,6 +9,7 @@ use super::key_sampling::KeySampling;
 use super::plan_requests::PlanRequests;
 use super::plan_steps::PlanSteps;
 use super::reading::{executes, has_log};
+use super::request::Classify;
 use super::request::{KEEP, Kind, Request};
 use super::value_sizes::ValueSizes;
 use cachebench_model::key_use::{Action, KeyUse};
@@ -16,10 +17,6 @@ use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
 use cachebench_traffic::slot;
-
-/// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with
-/// traffic.
-pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
 
 /// Calls `accept` for each request to a key of `plan`, in time order. A write has its TTL, and expirations are left out, so that the
 /// caller can compute them for other traffic. Returns the hash slot of each key, by its number.

@@ -3,8 +3,11 @@
 //! There are two kinds of chunks. Requests for whole keys are ten times as fast as steps, which each cache executes as commands.
 
 use super::counts::Counts;
+use super::error::SimulateError;
 use super::key_sampling::KeySampling;
-use super::{OnProgress, SimulateError};
+
+/// Receives the share of some work that is done.
+pub type OnProgress<'a> = &'a dyn Fn(f64);
 
 /// The requests of a plan in virtual time.
 pub(super) trait Source {

@@ -183,20 +183,7 @@ fn work(
         match task {
             Task::EndTurn(phase) => {
                 result.counts = end_turn(caches, pass.passes.settings.len(), phase);
-                for (cache, executor) in caches.iter().zip(&executors) {
-                    let Some(log) = executor.of_logs.get(phase) else {
-                        continue;
-                    };
-                    let indices = match cache {
-                        Simulated::One(index, _) => std::slice::from_ref(index),
-                        Simulated::Optimal(indices, _) => indices.as_slice(),
-                        Simulated::Lru(..) => &[],
-                    };
-                    for index in indices {
-                        result.counts[*index].refills = Some(log.refills);
-                        result.counts[*index].open = log.open;
-                    }
-                }
+                add_lookups(&mut result.counts, caches, &executors, phase);
             }
             Task::RunSteps(TurnStart { phase, began_ms }) => {
                 let steps = steps.read().unwrap_or_else(PoisonError::into_inner);
@@ -227,5 +214,23 @@ fn work(
             }
         }
         done.send(result).unwrap_or_default();
+    }
+}
+
+/// Adds to the `counts` of each cache what the lookups of the log in `phase` have found.
+fn add_lookups(counts: &mut [Counts], caches: &[Simulated], executors: &[Executor], phase: usize) {
+    for (cache, executor) in caches.iter().zip(executors) {
+        let Some(log) = executor.of_logs.get(phase) else {
+            continue;
+        };
+        let indices = match cache {
+            Simulated::One(index, _) => std::slice::from_ref(index),
+            Simulated::Optimal(indices, _) => indices.as_slice(),
+            Simulated::Lru(..) => &[],
+        };
+        for index in indices {
+            counts[*index].refills = Some(log.refills);
+            counts[*index].open = log.open;
+        }
     }
 }

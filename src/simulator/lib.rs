@@ -69,10 +69,11 @@ pub mod variants;
 mod warm_up;
 pub mod watchdog;
 
-pub use accesses::Classify;
 pub use accesses::for_each_use;
 pub use command_uses::{LogFindings, for_each_command_use};
+pub use driver::OnProgress;
 pub use error::SimulateError;
+pub use request::Classify;
 pub use setting::{CacheSetting, CacheSize, Policy, least_key_bytes};
 pub use timing::closed_loop_rate;
 pub use unmodelled::buffered_replies;
@@ -99,9 +100,6 @@ use value_sizes::ValueSizes;
 
 /// Number of connections that a run keeps open besides those of the workload's clients.
 const OWN_CLIENTS: u64 = 2;
-
-/// Receives the share of some work that is done.
-pub type OnProgress<'a> = &'a dyn Fn(f64);
 
 /// What is known after the caches have processed all phases.
 struct Processed {
@@ -189,15 +187,6 @@ fn run(
         sampling,
         repetition: 0,
     };
-    let repeat = plan.repeat.max(1);
-    let Results {
-        mut caches,
-        phases,
-        processed,
-    } = passes.run(&|share| progress(share / f64::from(repeat)))?;
-    if processed.sizes.are_missing() {
-        return Err(SimulateError::NoSizes);
-    }
     let simulated = to_recording::Simulation {
         full,
         experiment,
@@ -205,14 +194,42 @@ fn run(
         settings,
         share: sampling.share,
     };
-    let mut repetitions = vec![simulated.repetitions(&phases, &mut caches)];
-    for number in 1..repeat {
-        passes.repetition = number.into();
+    let repeat = plan.repeat.max(1);
+    let mut rounds = Vec::new();
+    let results = loop {
         let mut results =
-            passes.run(&|share| progress((f64::from(number) + share) / f64::from(repeat)))?;
-        repetitions.push(simulated.repetitions(&results.phases, &mut results.caches));
-    }
-    let mut recording = simulated.recording(repetitions, &phases, &look);
+            passes.run(&|share| progress((rounds.len() as f64 + share) / f64::from(repeat)))?;
+        if results.processed.sizes.are_missing() {
+            return Err(SimulateError::NoSizes);
+        }
+        rounds.push(simulated.repetitions(&results.phases, &mut results.caches));
+        passes.repetition += 1;
+        if passes.repetition == u64::from(repeat) {
+            break results;
+        }
+    };
+    let mut recording = simulated.recording(rounds, &results.phases, &look);
+    add_warnings(&mut recording, &passes, settings, results);
+    without_small_samples(recording, settings, KeySampling::new(share))
+}
+
+/// Names what the last repetition of `passes` has left out.
+fn add_warnings(
+    recording: &mut Recording,
+    passes: &Passes<'_>,
+    settings: &[CacheSetting],
+    results: Results,
+) {
+    let Results {
+        caches,
+        phases,
+        processed,
+    } = results;
+    let Passes {
+        experiment,
+        sampling,
+        ..
+    } = *passes;
     recording
         .warnings
         .extend(unmodelled::missed_events(&caches));
@@ -233,7 +250,6 @@ fn run(
     let variants = experiment.variants.iter().zip(settings);
     let doubts = variants.filter_map(|(variant, one)| sampling.doubt(&variant.label, *one, keys));
     recording.warn(doubts);
-    without_small_samples(recording, settings, KeySampling::new(share))
 }
 
 /// A scaled-down simulation follows its keys however many the workload has, but it has no row for each of them.

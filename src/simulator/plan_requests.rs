@@ -2,16 +2,16 @@
 
 use std::ops::{ControlFlow, Range};
 
-use super::SimulateError;
-use super::accesses::Classify;
 use super::by_key::ByKey;
 use super::driver::{self, TurnStart};
+use super::error::SimulateError;
 use super::expiry::Expiry;
 use super::key_effects::{KeyEffects, space_ranges};
 use super::key_forms::KeyForms;
 use super::key_sampling::KeySampling;
 use super::read_ahead;
 use super::refills::Refills;
+use super::request::Classify;
 use super::request::{Accesses, KEEP, Kind, NEVER, Request, ttl};
 use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate_of};
 use super::trace_keys::TraceKeys;

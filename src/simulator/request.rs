@@ -7,6 +7,10 @@ use cachebench_traffic::belady::Use;
 /// Number of requests by which the memory of a key is prefetched before its request is processed.
 pub(super) const AHEAD: usize = 16;
 
+/// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with
+/// traffic.
+pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
+
 /// A request for one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Request {
@@ -21,7 +25,7 @@ pub(crate) struct Request {
     /// The TTL of the written key in milliseconds, or one of [`NEVER`] and [`KEEP`].
     pub(super) ttl_ms: u32,
     pub kind: Kind,
-    /// The class that a [`Classify`](super::Classify) function has returned for the key's name, or 0 without such a
+    /// The class that a [`Classify`] function has returned for the key's name, or 0 without such a
     /// function.
     pub class: u8,
     /// The same number for successive reads that are in flight together. If one of them misses, the write that follows comes too late

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cache::SimulatedCache;
 use super::caches::Simulated;
 use super::generated_steps::is_executed;
+use super::timelines::Timelines;
 use super::timing::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes, scaled_plan};
 use cachebench_model::host;
@@ -13,7 +14,7 @@ use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Speed};
 use cachebench_model::recording::fates::FateRecord;
-use cachebench_model::recording::peaks;
+use cachebench_model::recording::parallel_misses;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
@@ -70,7 +71,7 @@ impl Simulation<'_> {
         repetitions
     }
 
-    /// Each of the `rounds` has one repetition of each variant, and `phases` has the counts of the first.
+    /// Each of the `rounds` has one repetition of each variant, and `phases` has the counts of the last.
     pub(super) fn recording(
         &self,
         rounds: Vec<Vec<Repetition>>,
@@ -385,17 +386,8 @@ pub(super) fn repetition(
         let counts = counts.get(index).copied().unwrap_or_default();
         let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
         let mut record = phase_record(&phase.name, before, counts);
-        if let Some((mut timeline, peak)) = timelines.and_then(|timelines| timelines.of(number)) {
-            let states = timeline
-                .intervals
-                .iter_mut()
-                .flat_map(|interval| &mut interval.state);
-            states.for_each(|state| state.used_memory_bytes += empty);
-            record.cache_timeline = Some(timeline);
-            record.peak_misses = (record.hits + record.misses > 0).then_some(peak);
-            if !plan.events.is_empty() {
-                record.peak_errors = timelines.and_then(|timelines| timelines.peak_errors(number));
-            }
+        if let Some(timelines) = timelines {
+            add_timeline(&mut record, timelines, plan, number, empty);
         }
         let reacts = cache.is_some() && phase.load().is_some_and(|load| load.reacts());
         record.refills = reacts.then(|| counts.refills.unwrap_or_default());
@@ -406,12 +398,8 @@ pub(super) fn repetition(
         records.push(record);
         before = counts;
     }
-    peaks::add_up_parallel(plan, &mut records);
-    let events = cache.and_then(|cache| cache.topology());
+    parallel_misses::add_up(plan, &mut records);
     let mut repetition = Repetition {
-        events: events
-            .map(|topology| topology.happened.clone())
-            .unwrap_or_default(),
         maxmemory_bytes: match setting.size.reported() {
             CacheSize::Bytes { bytes, .. } => bytes,
             CacheSize::Keys(_) | CacheSize::Unlimited => 0,
@@ -427,13 +415,52 @@ pub(super) fn repetition(
         ..Repetition::default()
     };
     scaled_plan::up(&mut repetition, plan, empty);
+    if let Some(cache) = cache {
+        add_events(&mut repetition, cache);
+    }
+    forget_seconds(&mut repetition);
+    repetition
+}
+
+/// `empty_bytes` is the memory of the servers without keys.
+fn add_timeline(
+    record: &mut PhaseRecord,
+    timelines: &Timelines,
+    plan: &Plan,
+    phase: usize,
+    empty_bytes: u64,
+) {
+    let Some((mut timeline, peak)) = timelines.of(phase) else {
+        return;
+    };
+    let states = timeline
+        .intervals
+        .iter_mut()
+        .flat_map(|interval| &mut interval.state);
+    states.for_each(|state| state.used_memory_bytes += empty_bytes);
+    record.cache_timeline = Some(timeline);
+    record.peak_misses = (record.hits + record.misses > 0).then_some(peak);
+    if !plan.events.is_empty() {
+        record.peak_errors = timelines.peak_errors(phase);
+    }
+}
+
+fn add_events(repetition: &mut Repetition, cache: &SimulatedCache) {
+    if let Some(topology) = cache.topology()
+        && !topology.happened.is_empty()
+    {
+        repetition.events.clone_from(&topology.happened);
+        repetition.outages = Some(topology.outages(cache.now_ms()));
+    }
+}
+
+/// The timeline has the worst second of each of its intervals, which is enough for a recording.
+fn forget_seconds(repetition: &mut Repetition) {
     for phase in &mut repetition.phases {
-        // The timeline has the worst second of each interval.
         for peak in phase.peak_misses.iter_mut().chain(&mut phase.peak_errors) {
             peak.by_second = Vec::new();
         }
     }
-    repetition
 }
 
 /// Which keys are left in `cache`, and what became of the others.

@@ -31,7 +31,7 @@ const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
 
 /// Returns the caches to simulate, and makes them the variants of `experiment`, which has one load. They are those that the workload describes, in which
 /// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are
-/// shares of the number of keys, unless the workload has expectations or asks how much memory it needs. `share` is the share of the
+/// shares of the number of keys, unless the workload has expectations or events, or asks how much memory it needs. `share` is the share of the
 /// keys that are simulated.
 ///
 /// # Errors
@@ -57,7 +57,7 @@ pub fn choose(
             if !policies.is_empty() {
                 sizes.push(size(Capacity::Bytes(UNLIMITED_BYTES), server));
             }
-        } else if plan.expect.is_empty() {
+        } else if plan.expect.is_empty() && plan.events.is_empty() {
             sizes = sizes_of(count_keys(plan, traces, share)?);
         }
     }

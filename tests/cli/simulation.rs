@@ -277,9 +277,8 @@ fn times_follow_for_and_speed_and_ramps_and_parallel_phases() {
 #[test]
 fn a_setting_that_depends_on_the_speed_of_a_server_is_named() {
     let place = with_log(&REPLAY.replace("file", "for: 1s, file"), ["0 0 GET a"]);
-    place.must_end(0, "simulate workload.yaml --out out");
-    let warnings = place.recording().warning_sentences().concat();
-    assert!(warnings.contains("write `limit` instead"), "{warnings}");
+    let refusal = place.must_end(2, "simulate workload.yaml --out out").stderr;
+    assert!(refusal.contains("write `limit` instead"), "{refusal}");
     let place = Place::with("keys: { count: 9 }\nphases: [ read: { for: 10ms } ]");
     reads(&place, "simulate", "--capacity 9");
     assert!(place.recording().warning_sentences()[0].starts_with("`for`"));
@@ -457,7 +456,7 @@ expect: [site.peak_misses == 50]",
 }
 
 #[test]
-fn a_simulation_without_its_events_says_so_and_passes_no_gate() {
+fn a_simulation_tells_the_outage_after_its_event() {
     let place = Place::with(
         "question: What does a restart cost?
 target: { embedded-cluster: { masters: 3, replicas: 0 } }
@@ -467,7 +466,14 @@ phases: [ read: { name: day, keys: uniform, on_miss: set, rate: 100/s, for: 1m }
 events: [ { phase: day, at: 10s, restart: master 1 } ]",
     );
     let answer = place.must_end(0, "simulate workload.yaml --out out").stdout;
-    let start = "risk: `events` were not simulated";
+    let start = "restart master 1";
     assert!(answer.contains(start), "{answer}");
-    place.must_end(4, "gate out --strict --objective day.hit_ratio>50%");
+    place.must_end(
+        0,
+        "gate out --objective day.recovery<=2s --objective errors<100",
+    );
+    place.must_end(
+        3,
+        "gate out --objective day.recovery<1s --objective errors<100",
+    );
 }

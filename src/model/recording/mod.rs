@@ -26,6 +26,7 @@ pub mod metric;
 pub mod network;
 pub mod outages;
 pub mod packed_columns;
+pub mod parallel_misses;
 pub mod pauses;
 pub mod peaks;
 pub mod provenance;

@@ -385,7 +385,7 @@ impl Repetition {
 
     /// Returns the events that started during `phase`.
     pub fn events_in(&self, phase: &PhaseRecord) -> impl Iterator<Item = &EventRecord> {
-        let times = phase.started_s..=phase.started_s + phase.elapsed_s;
+        let times = phase.times_s().start..=phase.times_s().end;
         let events = self.events.iter();
         events.filter(move |event| times.contains(&event.at_s))
     }

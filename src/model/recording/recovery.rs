@@ -25,7 +25,13 @@ pub struct Unexplained<'a> {
 impl PhaseRecord {
     /// In seconds since the start of the repetition.
     pub fn times_s(&self) -> Range<f64> {
-        self.started_s..self.started_s + self.elapsed_s
+        match &self.cache_timeline {
+            // A simulation takes no real time.
+            Some(timeline) if self.elapsed_s == 0.0 => {
+                timeline.started_s..timeline.started_s + timeline.elapsed_s()
+            }
+            _ => self.started_s..self.started_s + self.elapsed_s,
+        }
     }
 }
 

@@ -7,13 +7,12 @@ mod tally;
 use eviction::PolicyParameters;
 use eviction::table::TunedPolicy;
 
-use super::Classify;
 use super::counts::Counts;
 use super::executor::{Change, Holder};
 use super::lifetimes::{Cycle, Lifetimes};
 use super::memcached::Slabs;
 use super::refills::ReadBytes;
-use super::request::{Kind, Request};
+use super::request::{Classify, Kind, Request};
 use super::setting::{CacheSetting, CacheSize, Policy};
 use super::timelines::Timelines;
 use super::topology::Topology;
@@ -206,7 +205,7 @@ impl SimulatedCache {
         }
     }
 
-    fn now_ms(&self) -> u64 {
+    pub(super) fn now_ms(&self) -> u64 {
         let clocks = self.masters.iter().map(|master| master.memory.now_ms);
         clocks.max().unwrap_or(0)
     }

@@ -1,11 +1,11 @@
 //! Caches that count the keys, misses and evictions of each pattern in the second half of the last phases of a plan.
 
 use crate::SimulateError;
-use crate::accesses::Classify;
 use crate::cache::SimulatedCache;
 use crate::driver::{Caches, Source as _, Turn, TurnStart};
 use crate::executor::{Change, Executor, Holder};
 use crate::plan_steps::PlanSteps;
+use crate::request::Classify;
 use crate::request::Request;
 use crate::steps::Steps;
 

@@ -5,9 +5,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::SimulateError;
+use super::error::SimulateError;
 use super::timing::milliseconds;
 use cachebench_model::plan::{ClusterAction, ClusterNode, Event, Plan, Resize, Servers};
+use cachebench_model::recording::outages::{Outages, ShardOutage};
 use cachebench_model::recording::records::EventRecord;
 use cachebench_traffic::ring::Ring;
 use cachebench_traffic::slot::SLOTS;
@@ -128,6 +129,8 @@ pub(super) struct Topology {
     /// The events that have happened, and those that were due only after the end of their phase.
     pub(super) happened: Vec<EventRecord>,
     missed: Vec<ClusterAction>,
+    /// The times in which a master with this index was down.
+    outages: Vec<(usize, Range<u64>)>,
 }
 
 impl Topology {
@@ -173,6 +176,7 @@ impl Topology {
             due: Vec::new(),
             happened: Vec::new(),
             missed: Vec::new(),
+            outages: Vec::new(),
         };
         if let Servers::Sharded(sharding) = plan.deployment().servers {
             let all = Ring::new(
@@ -305,19 +309,64 @@ impl Topology {
             .map(|shard| shard.down_ms.end)
             .max()
             .unwrap_or(0);
-        let what = action.to_string();
+        self.note_outages(now_ms);
         self.happened.push(EventRecord {
             at_s: now_ms as f64 / 1e3,
             ended_s: None,
-            what: if self.ring.is_some() {
-                what.replace("master", "server")
-            } else {
-                what
-            },
+            what: self.worded(action),
             stopped: Vec::new(),
             failure: None,
         });
         effects
+    }
+
+    fn worded(&self, what: &impl ToString) -> String {
+        match self.ring {
+            Some(_) => what.to_string().replace("master", "server"),
+            None => what.to_string(),
+        }
+    }
+
+    /// Begins an outage for each master that is down now, or gives that which it already has its new end.
+    fn note_outages(&mut self, now_ms: u64) {
+        for (master, shard) in self.shards.iter().enumerate() {
+            let end_ms = if shard.is_member {
+                shard.down_ms.end.max(now_ms)
+            } else {
+                now_ms
+            };
+            match self
+                .outages
+                .iter_mut()
+                .find(|(own, times_ms)| *own == master && times_ms.contains(&now_ms))
+            {
+                Some((_, times_ms)) => times_ms.end = end_ms,
+                None if now_ms < end_ms => self.outages.push((master, now_ms..end_ms)),
+                None => {}
+            }
+        }
+    }
+
+    /// The outages of a simulation that has ended at `end_ms`.
+    pub(super) fn outages(&self, end_ms: u64) -> Outages {
+        let list = self.outages.iter().map(|(master, times_ms)| {
+            let at_s = times_ms.start as f64 / 1e3;
+            let length_s = times_ms.end.min(end_ms).saturating_sub(times_ms.start) as f64 / 1e3;
+            let has_ended = times_ms.end <= end_ms;
+            ShardOutage {
+                shard: Some(self.worded(&ClusterNode::Master(*master as u32 + 1))),
+                at_s,
+                length_s,
+                has_ended,
+                event_s: Some(at_s),
+                old_rate_s: has_ended.then_some(length_s),
+                ..ShardOutage::default()
+            }
+        });
+        Outages {
+            list: list.collect(),
+            ..Outages::default()
+        }
     }
 
     fn kill(&mut self, node: ClusterNode, now_ms: u64) -> Vec<Effect> {

@@ -1,3 +1,5 @@
+//! Simulates clusters with events, and compares the counts with formulas.
+
 use crate::{simulate, variants};
 use cachebench_model::recording::records::{PhaseRecord, Recording};
 use cachebench_model::recording::warning::Kind;

@@ -157,7 +157,7 @@ impl Predictor {
                 .fitted
                 .policy
                 .clone()
-                .filter(|policy| can_simulate(policy))
+                .filter(can_simulate)
                 .unwrap_or_else(Policy::all_keys),
             lasts_s: self.usual_length_s(),
             is_today: false,

@@ -12,7 +12,12 @@ fn planned(workload: &str) -> Value {
 #[test]
 fn a_mode_names_the_setting_that_it_cannot_follow() {
     let cases = "\
-check | application: {}; compare: { pipeline: [1, 2] } | read | `pipeline`
+check | application: {}; compare: { pipeline: [1, 2] } | read | `pipeline` in `read`
+run | application: {} | save: { ttl: 1s } | `ttl` in `save`
+check | application: { cache: distributed }; target: { embedded-cluster: { replicas: 1 } } | read: { read_from: any } | `read_from` in `read`
+simulate | seed: 1 | read, mix: { operations: CONFIG SET maxmemory-policy allkeys-lfu, count: 1 } | in `mix`
+simulate | target: embedded-cluster; client: ioredis-6 | read: { lost_replies: all } | `lost_replies` in `read`
+simulate | target: embedded-cluster; events: [ { phase: read, at: 0s, pause: master 1, for: 1s } ] | read | `pause` and `partition` in `read`
 check | application: {}; client: ioredis-6 | read | `client`
 check | target: embedded-cluster; events: [ { phase: read, at: 1s, kill: master 1 } ] | read: { rate: { highest: p99 < 1s } } | `events` in `read`
 plan --traffic 2x | application: {} | read | an `application`";
@@ -20,37 +25,17 @@ plan --traffic 2x | application: {} | read | an `application`";
 }
 
 #[test]
-fn a_mode_warns_of_a_setting_without_which_its_result_is_still_true() {
-    let cases = "\
-run | application: {} | save: { ttl: 1s } | `ttl` of a phase is ignored
-run | application: {} | read: { pipeline: 2 } | `pipeline` is ignored
-check | application: { cache: distributed }; target: { embedded-cluster: { replicas: 1 } } | read: { read_from: any } | `read_from` is ignored
-simulate | seed: 1 | read, mix: { operations: CONFIG SET maxmemory-policy allkeys-lfu, count: 1 } | CONFIG SET in `operations` is not followed
-simulate | stop_if: [ errors > 0 ] | read | `stop_if` is not checked
-simulate | target: embedded-cluster; client: ioredis-6 | read: { lost_replies: all } | `lost_replies` is ignored
-plan --traffic 2x | compare: { ttl: [1s, 1h] } | save, read: { count: 1k } | its first variant";
-    must_name_the_setting(cases, 0, "");
-}
-
-#[test]
-fn a_simulation_warns_of_a_hash_tag_that_all_keys_share() {
-    let place = Place::with(
-        "target: embedded-cluster\nkeys: { count: 9, name: '{{shop}}:{i}' }\nphases: [ read ]",
-    );
-    let ending = place.must_end(0, "simulate workload.yaml");
-    let output = ending.stderr + &ending.stdout;
-    let words = output.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(
-        words.contains("puts all these keys on one master"),
-        "{output}"
-    );
+fn a_plan_says_that_it_takes_only_the_first_variant() {
+    let case = "plan --traffic 2x | compare: { ttl: [1s, 1h] } | save, read: { count: 1k } | its first variant";
+    must_name_the_setting(case, 0, "");
 }
 
 #[test]
 fn a_crossed_limit_ends_a_run_and_fails_a_gate() {
     let cases = "\
 run | stop_if: [ misses > 5 ] | read: { rate: 100/s, for: 1h } | misses > 5
-gate | stop_if: [ misses > 5 ]; expect: [ errors < 1M ] | read: { rate: 100/s, for: 1h } | misses > 5";
+gate | stop_if: [ misses > 5 ]; expect: [ errors < 1M ] | read: { rate: 100/s, for: 1h } | misses > 5
+simulate | stop_if: [ misses > 5 ] | read | read.misses <= 5";
     must_name_the_setting(cases, 3, "");
 }
 
@@ -156,8 +141,8 @@ fn a_simulation_has_the_memory_of_all_masters() {
         ));
         place.must_end(0, "simulate workload.yaml --out out");
         let recording = place.recording();
-        assert!(recording.warning_sentences()[0].starts_with("`repeat`"));
-        recording.variants[0].reads().hits
+        assert_eq!(recording.variants[0].repetitions.len(), 2);
+        recording.variants[0].reads().hits / 2
     };
     assert_eq!(hits(3), 300);
     assert!(hits(1) <= 2048 / 10);

@@ -4,10 +4,10 @@ use super::{Setting, table as row};
 use crate::command_table::command_keys::{KnownArgument, known_arguments};
 use crate::plan::clean_up::CleanUp;
 use crate::plan::{
-    Action, Capacity, ClusterAction, CommandOptions, Event, FollowUpCondition, GeneratedValues,
-    KeyChoice, Load, LostReplies, MemcachedRequest, NewEachWrite, Operation, Phase, PhaseOptions,
-    Plan, ReadFrom, RecordedTrace, Servers, SizeDistribution, Speed, Survival, Threads,
-    TraceFormat, TransactionCommand, Ttl, ValueOptions, Values,
+    Action, Application, Capacity, ClusterAction, CommandOptions, Event, FollowUpCondition,
+    GeneratedValues, KeyChoice, Load, LostReplies, MemcachedRequest, NewEachWrite, Operation,
+    Phase, PhaseOptions, Plan, ReadFrom, RecordedTrace, Servers, SizeDistribution, Speed, Survival,
+    Threads, TraceFormat, TransactionCommand, Ttl, ValueOptions, Values,
 };
 
 /// A row of the table, and whether a plan has its setting.
@@ -90,18 +90,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     uses.always(&row::PAUSES, settle);
     for (index, phase) in phases.iter().enumerate() {
         uses.phase = Some(index);
-        let of_application = application.iter().flat_map(|one| &one.events);
-        let of_cluster = events.iter().map(|event| event.phase);
-        let mut eventful = of_cluster.chain(of_application.map(|event| event.phase));
-        uses.add(&row::EVENTS, eventful.any(|phase| phase == index));
-        let lets_nodes_hang = |event: &Event| {
-            event.phase == index
-                && matches!(
-                    event.deed,
-                    ClusterAction::Pause { .. } | ClusterAction::Partition { .. }
-                )
-        };
-        uses.add(&row::HANGING_NODES, events.iter().any(lets_nodes_hang));
+        uses.events(index, events, application.as_deref());
         uses.with(&row::TRAFFIC, plan.is_traffic_phase(index), key_traffic);
         uses.phase(plan, phase, phases.get(index + 1));
     }
@@ -150,6 +139,23 @@ impl Uses {
         self.add(&row::SHARDS, is_sharded);
         self.add(&row::REPLICAS, is_replicated);
         self.add(&row::CONFIG_SET, is_external && plan.sets_directives());
+    }
+
+    fn events(&mut self, phase: usize, events: &[Event], application: Option<&Application>) {
+        let mut own = events.iter().filter(|event| event.phase == phase);
+        let mut of_application = application
+            .iter()
+            .flat_map(|application| &application.events);
+        let has_events =
+            own.clone().next().is_some() || of_application.any(|event| event.phase == phase);
+        self.add(&row::EVENTS, has_events);
+        let lets_nodes_hang = own.any(|event| {
+            matches!(
+                event.deed,
+                ClusterAction::Pause { .. } | ClusterAction::Partition { .. }
+            )
+        });
+        self.add(&row::HANGING_NODES, lets_nodes_hang);
     }
 
     fn values(&mut self, plan: &Plan, values: &Values, options: &ValueOptions) {
