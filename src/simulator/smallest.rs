@@ -1,9 +1,11 @@
 //! Searches for the smallest cache that meets an objective.
 
+use super::variants::capacity;
 use cachebench_model::plan::Experiment;
 use cachebench_model::plan::following::{Following, SurvivalSource};
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation, Side};
+use cachebench_workload::nominal_rate::usual_keys_in;
 
 use super::miniature::warming::MARGIN;
 use super::miniature::{EXACT, ROUGH};
@@ -169,6 +171,17 @@ impl<'a> Search<'a> {
         let sizes = self.candidates()?;
         let mut brackets = vec![Bracket::new(sizes.len(), None); self.settings.len()];
         let scales = self.share.is_none() && self.usual_share(&sizes, &brackets) < 1.0;
+        if scales && !self.is_computed {
+            // A small cache needs a large share of the keys and takes long, so the search comes from the size at which all keys fit.
+            let plan = self.written.first();
+            let has_all_keys = |size: &u64| {
+                usual_keys_in(plan, capacity(self.probe(0, *size).1.size)) == Some(plan.keys.count)
+            };
+            brackets.fill(Bracket::new(
+                sizes.len(),
+                sizes.iter().position(has_all_keys),
+            ));
+        }
         // Rough trials only show where to look. Both ends of the final bracket have the precision of the answer.
         let efforts: &[f64] = if self.is_computed || scales {
             &[ROUGH, EXACT]

@@ -3,10 +3,11 @@
 use super::unsteady::{self, Answered};
 use super::{Caches, auto_warm_up, computed};
 use cachebench_model::plan::Experiment;
+use cachebench_model::recording::records::VariantRecord;
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::ROUGH;
-use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate};
+use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate, variants};
 
 fn setting(policy: &str, keys: u64) -> [CacheSetting; 1] {
     [CacheSetting {
@@ -260,4 +261,75 @@ phases: [ read: {{ keys: uniform, on_miss: set }} ]\n{expect}"
     };
     assert_eq!(labels("").unwrap(), ["allkeys-lru"]);
     assert_eq!(labels("expect: [read.hit_ratio > 1%]"), None);
+}
+
+fn steady(yaml: &str) -> VariantRecord {
+    let experiment = cachebench_workload::parse(yaml).unwrap();
+    let server = Some(ServerMemory::USUAL);
+    let settings = variants::of_workload(&experiment, server).unwrap();
+    let recording = computed::with_effort(Caches::new(&experiment, &settings, server), ROUGH);
+    recording.unwrap().variants.remove(0)
+}
+
+/// Redis 7.0 gives the pages 67.8% once the sessions have piled up, which takes about three hours.
+#[test]
+fn under_volatile_ttl_the_keys_with_the_longest_ttl_pile_up() {
+    let variant = steady(
+        "target: { embedded: { memory-like: redis-7.0 } }
+keys:
+  sessions: { new: 1/s, lifetime: 1m, rate: 2/s, values: 2kb, ttl: 14d, operations: lookup }
+  pages: { count: 20k, rate: 100/s, distribution: zipfian, values: 2kb, ttl: 1d }
+capacity: 32mb
+policy: volatile-ttl
+phases: [ traffic: { for: 1m } ]",
+    );
+    let (_, state) = variant.steady_state().unwrap();
+    let pages = state
+        .spaces
+        .iter()
+        .find(|space| space.name == "pages")
+        .unwrap();
+    assert!((pages.hit_ratio.unwrap() - 0.678).abs() < 0.02, "{pages:?}");
+    assert!(state.warm_up_s > Some(2.0 * 3600.0), "{state:?}");
+}
+
+/// Under random eviction, a key stays for a mean time of `keys / births`. It hits until then, if its lifetime of 120 s has not ended.
+#[test]
+fn a_hot_key_that_nobody_stores_again_misses_at_its_full_rate() {
+    let variant = steady(
+        "keys: { sessions: { new: 10/s, lifetime: 2m, rate: 50k/s, values: 1kb, operations: lookup } }
+capacity: 8mb
+policy: allkeys-random
+phases: [ traffic: { for: 1m } ]",
+    );
+    let (_, state) = variant.steady_state().unwrap();
+    let stay_s = state.keys as f64 / 10.0;
+    assert!(
+        (state.hit_ratio.unwrap() - stay_s / (stay_s + 120.0)).abs() < 0.025,
+        "{state:?}"
+    );
+}
+
+/// By Little's law, exact LRU evicts a key that is used for only a moment after `keys / births`.
+#[test]
+fn the_eviction_age_follows_from_the_births() {
+    let variant = steady(
+        "keys: { sessions: { new: 1/s, lifetime: 1m, rate: 3/s, values: 1kb } }
+capacity: 1gb
+policy: allkeys-lru-exact
+answer: eviction_age.sessions
+phases: [ traffic: { for: 1m } ]",
+    );
+    let keys = variant.steady_state().unwrap().1.keys as f64;
+    let fates = variant.repetitions[0].fates.as_ref().unwrap();
+    let age_s = fates.groups[0]
+        .eviction_age
+        .as_ref()
+        .unwrap()
+        .percentile_s(50)
+        .unwrap();
+    assert!(
+        (age_s / keys - 1.0).abs() < 0.03,
+        "{age_s} s with {keys} keys"
+    );
 }

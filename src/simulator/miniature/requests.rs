@@ -197,10 +197,15 @@ impl Requests {
             .unwrap_or(drawn)
     }
 
-    /// Also returns the chance that the touch reads.
+    /// Also returns the misses that the touch stands for if its key is missing.
     #[inline]
     fn touch(&mut self, place: usize) -> (Touch, f64) {
-        let ScaledClass { class, usage, .. } = self.classes[place];
+        let ScaledClass {
+            class,
+            usage,
+            misses_per_miss,
+            ..
+        } = self.classes[place];
         let is_new = self.happens(
             class.deaths_per_s / (class.deaths_per_s + class.touches_per_s * (1.0 + usage.deletes)),
         );
@@ -248,7 +253,7 @@ impl Requests {
             if is_new {
                 usage.first_reads
             } else {
-                usage.reads
+                usage.reads * misses_per_miss
             },
         )
     }

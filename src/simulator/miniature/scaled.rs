@@ -25,6 +25,9 @@ pub(super) struct ScaledClass {
     /// It has a whole number of keys, each of which stands for `weight` real ones.
     pub(super) class: Class,
     pub(super) weight: f64,
+    /// The real misses for each one of a key in use, beside `weight`. A hot key that no touch stores again misses more often than a
+    /// slowed one.
+    pub(super) misses_per_miss: f64,
     pub(super) usage: Usage,
     part_of_pass: [f64; 2],
     /// What the real class has beyond these keys with their weight, by the formulas.
@@ -162,14 +165,26 @@ impl Scale {
         };
         let [truth, own] = [(real, real_usage), (class, usage)]
             .map(|(class, usage)| class.keys_and_misses(usage, self.age_s));
+        // A missing key misses until a touch stores it, or until it dies.
+        let misses_while_missing =
+            |touches_per_s: f64| touches_per_s / (touches_per_s * usage.stores + deaths_per_s);
+        let misses_per_miss = if deaths_per_s > 0.0 && class.touches_per_s > 0.0 {
+            misses_while_missing(real.touches_per_s * pace)
+                / misses_while_missing(class.touches_per_s)
+        } else {
+            1.0
+        };
+        let first_misses_per_s = keys * deaths_per_s * usage.first_reads;
+        let own_misses_per_s = first_misses_per_s + misses_per_miss * (own[1] - first_misses_per_s);
         ScaledClass {
+            misses_per_miss,
             pattern: place,
             class,
             weight,
             usage,
             part_of_pass: pattern.part_of_pass,
             more_keys: truth[0] - weight * own[0],
-            more_misses_per_s: truth[1] - weight * own[1],
+            more_misses_per_s: truth[1] - weight * own_misses_per_s,
         }
     }
 }

@@ -102,3 +102,16 @@ fn a_few_large_keys_take_their_share_of_the_memory_and_have_no_hit_ratio() {
         None
     );
 }
+
+/// The mean of these sizes is 1 MiB times exp(1.5² / 2), and allocations add a tenth. 1,000 of them are within 15% of that in most draws.
+#[test]
+fn a_few_large_keys_have_their_memory_at_any_share() {
+    let yaml = "keys: { pages: { count: 64k, values: 200b }, feeds: { count: 1000, values: { lognormal: { median: 1mb, sigma: 1.5, max: 200mb } } } }\n\
+                capacity: 1000gb\nphases: [ save ]";
+    let memory = |share| Selector::Run(RunMeasure::UsedMemory).value(&simulated(yaml, share));
+    let all = memory(1.0).unwrap();
+    assert_near(Some(all), 3.55e9, 0.7e9);
+    for share in [1.0 / 16.0, 1.0 / 256.0] {
+        assert_near(memory(share), all, 0.06 * all);
+    }
+}
