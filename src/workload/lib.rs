@@ -154,19 +154,19 @@ pub fn resolve(
     let mut problems = loader.problems.into_problems();
     if let Some(tree) = tree {
         offer_removals(&mut problems, &tree, changes, &|changes| {
-            attempt(changes).0.problems.count()
+            attempt(changes).0.problems.into_problems()
         });
     }
     Err(Problems::new(loader.sources, problems))
 }
 
 /// An option can conflict with a setting of a file that the user does not want to edit, such as an example. If fewer problems are left
-/// without that setting, the message says how to remove it.
+/// without that setting, and no new ones, the message says how to remove it.
 fn offer_removals(
     problems: &mut [Problem],
     tree: &Node,
     changes: &Changes,
-    count_problems: &dyn Fn(&Changes) -> usize,
+    problems_with: &dyn Fn(&Changes) -> Vec<Problem>,
 ) {
     let file_alone = Changes {
         edits: Vec::new(),
@@ -174,10 +174,10 @@ fn offer_removals(
         ..changes.clone()
     };
     let has_options = !changes.edits.is_empty() || changes.target.is_some();
-    if !has_options || count_problems(&file_alone) > 0 {
+    if !has_options || !problems_with(&file_alone).is_empty() {
         return;
     }
-    let count = problems.len();
+    let before = problems.to_vec();
     for problem in problems
         .iter_mut()
         .filter(|problem| problem.span.source == 0)
@@ -187,7 +187,8 @@ fn offer_removals(
         };
         let mut without = changes.clone();
         without.edits.push(Edit::at("--set", &path, ""));
-        if count_problems(&without) < count {
+        let left = problems_with(&without);
+        if left.len() < before.len() && left.iter().all(|problem| before.contains(problem)) {
             problem.message +=
                 &format!(". To remove this setting for one command, add --set {path}=");
         }

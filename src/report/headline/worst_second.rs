@@ -4,7 +4,6 @@
 use super::run::Run;
 use super::subject::Subject;
 use cachebench_model::plan::Dimension;
-use cachebench_model::plan::Rate;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::stats::format;
 use cachebench_verdicts::findings::ranking::{
@@ -41,23 +40,13 @@ fn moment(run: &Run<'_>) -> Option<String> {
         .filter(|(_, own)| (own.count, own.second) == (peak.count, peak.second));
     let mut labels: Vec<&str> = tied.map(|(label, _)| *label).collect();
     labels.dedup();
-    let load = run.plan.phases.get(phase)?.load()?;
-    let is_spaced = matches!(load.pace, Rate::Poisson(_))
-        && run
-            .recording
-            .any_phase(|record| record.cache_timeline.is_some());
     let when = match peak.second? {
         0 => "at the start of the phase".to_owned(),
         second => format!("{} into the phase", format::seconds(second as f64)),
     };
     Some(format!(
-        "The highest peak came {when}{}.{}",
-        run.with(&labels),
-        if is_spaced {
-            " Requests are evenly spaced in simulated time, so random arrivals would give a higher peak."
-        } else {
-            ""
-        }
+        "The highest peak came {when}{}.",
+        run.with(&labels)
     ))
 }
 

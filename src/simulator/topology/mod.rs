@@ -105,6 +105,8 @@ struct Shard {
     serving: usize,
     /// The times of its last outage.
     down_ms: Range<u64>,
+    /// Whether it is silent for so long in that outage that the other masters mark it as failed.
+    is_marked: bool,
 }
 
 #[derive(Clone)]
@@ -155,6 +157,7 @@ impl Topology {
             ],
             serving: 0,
             down_ms: 0..0,
+            is_marked: false,
         };
         let needs_all_slots =
             is_cluster && plan.directive("cluster-require-full-coverage") != Some("no");
@@ -228,9 +231,10 @@ impl Topology {
             return false;
         }
         let stops_cluster = |shard: &Shard| {
-            self.cluster_down_ms.is_some_and(|after_ms| {
-                (shard.down_ms.start + after_ms..shard.down_ms.end).contains(&now_ms)
-            })
+            shard.is_marked
+                && self.cluster_down_ms.is_some_and(|after_ms| {
+                    (shard.down_ms.start + after_ms..shard.down_ms.end).contains(&now_ms)
+                })
         };
         self.shards[master].down_ms.contains(&now_ms)
             || self
@@ -282,7 +286,9 @@ impl Topology {
                     .unwrap_or(0);
             }
         }
+        let failure = self.obstacle(action);
         let effects = match action {
+            _ if failure.is_some() => Vec::new(),
             ClusterAction::Kill(node) => self.kill(*node, now_ms),
             ClusterAction::Restart(node) => self.restart(*node, now_ms),
             ClusterAction::Failover(node) => {
@@ -291,12 +297,8 @@ impl Topology {
                 Vec::new()
             }
             ClusterAction::MigrateSlots(moved) => {
-                let [from, to] = [moved.from, moved.to].map(|node| place_of(node).0 as u16);
                 let owners = &mut self.owners[moved.slots.start.into()..moved.slots.end.into()];
-                owners
-                    .iter_mut()
-                    .filter(|owner| **owner == from)
-                    .for_each(|owner| *owner = to);
+                owners.fill(place_of(moved.to).0 as u16);
                 vec![Effect::SlotsMoved { with_keys: true }]
             }
             ClusterAction::Resize(resize) => self.resize(*resize),
@@ -315,9 +317,33 @@ impl Topology {
             ended_s: None,
             what: self.worded(action),
             stopped: Vec::new(),
-            failure: None,
+            failure,
         });
         effects
+    }
+
+    /// Says why real servers would reject `action` now.
+    fn obstacle(&self, action: &ClusterAction) -> Option<String> {
+        let why = match action {
+            ClusterAction::Failover(node) => {
+                let (master, place) = place_of(*node);
+                let shard = &self.shards[master];
+                if !shard.is_alive[place] {
+                    format!("{node} is down")
+                } else if self.is_cluster && !shard.is_alive[shard.serving] {
+                    format!("the master of {node} is down")
+                } else {
+                    return None;
+                }
+            }
+            ClusterAction::MigrateSlots(moved) => {
+                let from = place_of(moved.from).0 as u16;
+                let slot = moved.slots.clone().find(|slot| self.owner(*slot) != from)?;
+                format!("{} does not have slot {slot}", moved.from)
+            }
+            _ => return None,
+        };
+        Some(format!("{why}; check the nodes in `events`"))
     }
 
     fn worded(&self, what: &impl ToString) -> String {
@@ -381,11 +407,12 @@ impl Topology {
         if shard.is_alive[shard.serving] {
             return Vec::new();
         }
-        let began_ms = if shard.down_ms.contains(&now_ms) {
+        let began_ms = if shard.is_marked && shard.down_ms.contains(&now_ms) {
             shard.down_ms.start
         } else {
             now_ms
         };
+        shard.is_marked = true;
         match self.failover_ms {
             Some(length_ms) if can_elect && shard.is_alive.contains(&true) => {
                 shard.down_ms = began_ms..now_ms + length_ms;
@@ -410,7 +437,8 @@ impl Topology {
             .cluster_down_ms
             .is_some_and(|after_ms| shard.down_ms.start + after_ms <= now_ms);
         // A node that answers again in time is never marked as failed.
-        let began_ms = if shard.down_ms.contains(&now_ms) && has_stopped_cluster {
+        shard.is_marked &= shard.down_ms.contains(&now_ms) && has_stopped_cluster;
+        let began_ms = if shard.is_marked {
             shard.down_ms.start
         } else {
             now_ms

@@ -71,6 +71,43 @@ fn a_restarted_master_is_empty_for_plain_reads_and_for_commands() {
 }
 
 #[test]
+fn a_master_that_restarts_at_once_does_not_stop_the_others() {
+    let target = "embedded-cluster: { masters: 3, cluster-node-timeout: 500 }";
+    let phase = day(target, &reads(), &["at: 1s, restart: master 1"]);
+    assert_near(failed(&phase), 2000.0, 0.06);
+}
+
+#[test]
+fn events_that_servers_would_reject_fail() {
+    for (first, second, why) in [
+        (
+            "kill: replica 1",
+            "failover: replica 1",
+            "replica 1 is down",
+        ),
+        (
+            "kill: master 1",
+            "failover: replica 1",
+            "the master of replica 1 is down",
+        ),
+        (
+            "kill: replica 1",
+            "migrate-slots: { from: master 2, to: master 3, slots: 0..9 }",
+            "master 2 does not have slot 0",
+        ),
+    ] {
+        let recording = simulated(&format!(
+            "target: {{ embedded-cluster: {{ masters: 3, replicas: 1 }} }}\nkeys: 9\nphases: [ {} ]\n\
+             events: [ {{ phase: day, at: 1s, {first} }}, {{ phase: day, at: 2s, {second} }} ]",
+            reads()
+        ));
+        let events = &recording.variants[0].repetitions[0].events;
+        assert_eq!(events[0].failure, None);
+        assert!(events[1].failure.as_ref().unwrap().starts_with(why));
+    }
+}
+
+#[test]
 fn a_failover_lasts_longer_than_the_node_timeout_and_keeps_the_keys() {
     let target = |more: &str| {
         format!("embedded-cluster: {{ masters: 3, replicas: 1, cluster-node-timeout: 2000{more} }}")

@@ -166,6 +166,14 @@ fn a_compared_target_gets_the_directives_of_the_command_line() {
 }
 
 #[test]
+fn no_removal_is_offered_that_causes_another_problem() {
+    let text = "keys: 9\nphases: [ read: { on_miss: set, pipeline: 4, ttl: 5s } ]";
+    let error = resolved(text, &[(Setting::Path, "application.servers=3")]).unwrap_err();
+    assert!(error.contains("`pipeline`"), "{error}");
+    assert!(!error.contains("--set phases="), "{error}");
+}
+
+#[test]
 fn an_empty_value_removes_a_setting_and_the_error_of_a_conflict_offers_that() {
     let text = format!("target: {{ embedded: {{ nominal_rate: 9/s, hz: 5 }} }}\n{MIX}");
     let error = resolved(&text, &[(Setting::Rate, "5/s")]).unwrap_err();
