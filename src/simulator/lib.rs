@@ -83,7 +83,7 @@ use cachebench_model::plan::following::SurvivalSource;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Experiment, Plan, SurvivalCsv};
 use cachebench_model::recording::counts::Portion;
-use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning::Kind;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
@@ -150,6 +150,18 @@ pub fn with_progress(
         run([&full, &scaled], traces, settings, share, progress)?
     };
     recording.command = command;
+    let failure = (recording.repetitions())
+        .flat_map(|repetition| &repetition.events)
+        .find_map(|event| {
+            Some(format!(
+                "the event `{}` failed: {}",
+                event.what,
+                event.failure.as_ref()?
+            ))
+        });
+    if let Some(text) = failure {
+        recording.outcome = Outcome::Failed(text);
+    }
     Ok(recording)
 }
 

@@ -13,13 +13,14 @@ use super::program::Program;
 use super::spawned::Spawned;
 use super::spawned_cluster::{SYNC_DELAY, SpawnedNodes};
 use super::{Kind, LOOKING_BYTES, MAXMEMORY, external, replication, shard_map, spawned_sentinels};
-use cachebench_loadgen::cluster::{Map, Ring};
+use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::{
     ClockKind, Directive, Plan, SENTINEL_DIRECTIVES, Servers, Sharding, Target,
 };
 use cachebench_support::child_process::START_LIMIT;
+use cachebench_traffic::ring::Ring;
 use cachebench_traffic::rng::derive;
 
 /// Time between two checks whether the replicas have the data of their master.

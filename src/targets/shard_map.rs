@@ -6,11 +6,12 @@ use std::sync::Arc;
 use super::admin_connection::Control;
 use super::error::TargetError;
 use super::external;
-use cachebench_loadgen::cluster::{Map, Ring};
+use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::{
     Address, Endpoint, Event, Resize, Sharding, Timeouts, host_with_port,
 };
+use cachebench_traffic::ring::Ring;
 
 /// libmemcached and twemproxy leave this port out of the name of a server.
 const MEMCACHED_PORT: u16 = 11_211;

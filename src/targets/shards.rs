@@ -3,11 +3,11 @@
 use super::error::TargetError;
 use super::shard_map::begin_without_added;
 use super::{KeyNumbers, Room, RunningTarget};
-use cachebench_loadgen::cluster::Ring;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::{Directive, Plan, Target};
 use cachebench_model::recording::warning::Warning;
 use cachebench_traffic::KeyNames;
+use cachebench_traffic::ring::Ring;
 
 /// The servers of a sharded external target.
 #[derive(Debug, Default)]

@@ -25,7 +25,6 @@ mod split_by_slot;
 pub mod topology;
 pub(super) mod unread_replies;
 
-pub use cachebench_traffic::ring::Ring;
 pub use client_library::{Library, LibraryConnection};
 pub(crate) use cluster_connection::Client;
 pub use cluster_connection::ClusterConnection;

@@ -1,7 +1,7 @@
 //! Simulates clusters with events, and compares the counts with formulas.
 
 use crate::{simulate, variants};
-use cachebench_model::recording::records::{PhaseRecord, Recording};
+use cachebench_model::recording::records::{Outcome, PhaseRecord, Recording};
 use cachebench_model::recording::warning::Kind;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
@@ -103,7 +103,7 @@ fn events_that_servers_would_reject_fail() {
         ));
         let events = &recording.variants[0].repetitions[0].events;
         assert_eq!(events[0].failure, None);
-        assert!(events[1].failure.as_ref().unwrap().starts_with(why));
+        assert!(matches!(&recording.outcome, Outcome::Failed(text) if text.contains(why)));
     }
 }
 
