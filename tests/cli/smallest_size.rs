@@ -54,6 +54,21 @@ fn a_loop_needs_room_for_all_of_its_keys() {
 }
 
 #[test]
+fn a_search_that_finds_nothing_names_the_objective_that_was_missed() {
+    let place = Place::with("");
+    let phases = "read: { name: x, keys: 0..900, rate: 100/s, for: 3s }, read: { name: y, keys: 900..1800, rate: 200/s, for: 3s }";
+    std::fs::write(
+        place.folder().join("w.yaml"),
+        format!("keys: 1800\nphases: [ {phases} ]"),
+    )
+    .unwrap();
+    let objectives = "--objective x.misses<=400 --objective y.misses<=400";
+    let found = simulated(&place, 3, &format!("w.yaml {objectives}"));
+    let answer = found["answer"].as_str().unwrap();
+    assert!(answer.contains(" is 600 "), "{answer}");
+}
+
+#[test]
 fn a_missing_refill_is_named_as_the_cause_of_no_hits() {
     let place = Place::with("");
     std::fs::write(place.folder().join("keys.txt"), "a\nb\n".repeat(50)).unwrap();

@@ -116,8 +116,8 @@ pub(super) fn tell_ttls(run: &Run<'_>, subject: &Subject<'_>, cells: &[usize]) -
     if let Some(obstacle) = sizes::noted(run.recording, TTL_OBSTACLE) {
         let best = subject.format(run.contenders(subject).first()?.value);
         return Some(format!(
-            "No TTL{keys} gives {goal}: the best {} is {best}. {obstacle}",
-            subject.title()
+            "No TTL{keys} gives {goal}: {} is {best}. {obstacle}",
+            closest(run, subject)
         ));
     }
     let ttls: Vec<_> = cells.iter().map(ttl).collect();
@@ -161,6 +161,14 @@ fn label_with_limit(run: &Run<'_>, variant: Variant<'_>) -> String {
     }
 }
 
+/// Names the figure of the cache that comes closest. Goals can pull in opposite directions, so it is the best only if there is one goal.
+fn closest(run: &Run<'_>, subject: &Subject<'_>) -> String {
+    match sizes::goals(run.recording)[..] {
+        [_] => format!("the best {}", subject.title()),
+        _ => format!("the {}", subject.title()),
+    }
+}
+
 /// Says that no size gives the `goal`, and how close the best one comes.
 fn none(run: &Run<'_>, subject: &Subject<'_>, goal: &str, are_given: bool) -> String {
     let is_limited = |variant: &Variant<'_>| sizes::size(run.recording, variant.index) < u64::MAX;
@@ -172,8 +180,8 @@ fn none(run: &Run<'_>, subject: &Subject<'_>, goal: &str, are_given: bool) -> St
     let best = match run.contenders(subject).first() {
         Some(best) if best.variant.refused() > 0.0 => " without refusing writes".to_owned(),
         Some(best) => format!(
-            ": the best {} is {} with {}",
-            subject.title(),
+            ": {} is {} with {}",
+            closest(run, subject),
             subject.format(best.value),
             best.variant.label
         ),

@@ -103,7 +103,15 @@ pub(super) fn smallest(recording: &Recording) -> Option<(Finding, Vec<Selector<'
     // Whether the chosen size was warm is checked afterwards, and larger ones need not be.
     let is_fair = matches!(ranking::unfairness(recording)[..], [] | [Doubt::NotSteady]);
     let cells = if is_search(recording) {
-        (0..recording.variants.len())
+        let variants = 0..recording.variants.len();
+        // If no size is enough, the answer is about an objective that was missed.
+        let is_missed = |goal: &Objective<'_>| {
+            (variants.clone()).all(|variant| !objectives::are_met(recording, &[*goal], variant))
+        };
+        if let Some(missed) = goals.iter().position(is_missed) {
+            metrics[..=missed].rotate_right(1);
+        }
+        variants
             .filter(|variant| was_found(recording, *variant))
             .collect()
     } else if has_sizes(recording) && is_fair {

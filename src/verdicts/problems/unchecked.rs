@@ -67,7 +67,7 @@ fn writes(recording: &Recording) -> Option<Unchecked> {
         ),
         (
             recording.repetitions().any(is_unchecked),
-            "no key was read back, for example because all had expired".to_owned(),
+            "no key was read back, as in a simulation or if all have expired".to_owned(),
         ),
     ]);
     (!gaps.is_empty()).then(|| Unchecked {
