@@ -5,7 +5,7 @@ use super::{Difference, Doubt, Evidence, Margin, Omission, calibration, trades};
 use crate::gate::exact::repeat_exactly;
 use crate::gate::figures;
 use cachebench_model::plan::metric::{FigureKind, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Better, Phase, Plan};
+use cachebench_model::plan::{Better, Phase, Plan, Unit};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::{Recording, Repetition, SeedVariation, VariantRecord};
 use cachebench_model::recording::starved::suffers;
@@ -18,6 +18,9 @@ pub(crate) const SEEDS_MIN: usize = 3;
 const DEVIATIONS: f64 = 4.2;
 /// The machine decides how the requests of parallel phases without a rate mix, and five runs often underestimate how much that varies.
 const DEVIATIONS_OF_RACES: f64 = 10.0;
+/// If a share varies only as independent requests do, five runs show a standard deviation of up to so many counting errors of the
+/// difference in 999 of 1,000 cases.
+const DEVIATION_BY_COUNTING_MAX: f64 = 1.52;
 /// The buffers of a few connections, which may or may not be open when the memory is sampled.
 const BUFFER_BYTES: f64 = 65_536.0;
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats. This is twice as
@@ -180,6 +183,14 @@ impl<'a> Measured<'a> {
                 DEVIATIONS * deviation,
                 wide.max(DEVIATIONS_OF_RACES * deviation),
             ),
+            // Five runs can overestimate the variation by far, which must not excuse a loss that counting cannot explain.
+            (Some(deviation), None)
+                if selector.definition().unit == Unit::Share
+                    && error
+                        .is_some_and(|error| deviation <= DEVIATION_BY_COUNTING_MAX * error) =>
+            {
+                (wide.min(DEVIATIONS * deviation), 0.0)
+            }
             (Some(deviation), None) => (DEVIATIONS * deviation, 0.0),
             (None, None) if has_race => (0.0, f64::INFINITY),
             (deviation, _) => (

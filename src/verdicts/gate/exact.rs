@@ -352,8 +352,13 @@ mod tests {
             let found = difference(&baseline, &run(13_000, bytes), "bytes_per_key");
             assert_eq!(found, expected, "{bytes}");
         }
-        for (standard_deviation, expected) in [(0.001, Difference::Worse), (0.01, usual)] {
-            let mut candidate = run(12_800, 5_000_000);
+        for (hits, standard_deviation, expected) in [
+            (12_800, 0.001, Difference::Worse),
+            (12_800, 0.007, usual),
+            (12_500, 0.007, Difference::Worse),
+            (12_500, 0.01, usual),
+        ] {
+            let mut candidate = run(hits, 5_000_000);
             candidate.seed_variation = vec![cachebench_model::recording::records::SeedVariation {
                 variant: 0,
                 figure: "mix.hit_ratio".to_owned(),
