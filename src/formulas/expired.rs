@@ -17,7 +17,7 @@ fn span_s(step: usize) -> f64 {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Expiring {
     per_s: f64,
-    /// The sum of their idle times when they expire.
+    /// The seconds for which these keys had been idle when they expired, added up.
     idle_s: f64,
     /// Those that nobody has touched since, in each [`span_s`].
     untouched: [f64; WAITS],

@@ -25,7 +25,7 @@ pub(super) struct Passes<'a> {
     pub(super) repetition: u64,
 }
 
-/// The caches that get the same requests with the same sizes of keys.
+/// One pass over the requests, shared by all caches in which a key takes the same memory.
 pub(super) struct Pass<'a> {
     pub(super) passes: &'a Passes<'a>,
     /// It has the rate of these caches.

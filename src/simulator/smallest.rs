@@ -220,7 +220,7 @@ impl<'a> Search<'a> {
         if !probes.is_empty() {
             return self.warm(&probes, MARGIN, f64::INFINITY);
         }
-        // That no size is enough must not be the fault of the warm-up.
+        // The largest size is warmed up too, so that a cold cache cannot make it seem too small.
         probes.extend((0..found.len()).map(|variant| self.probe(variant, largest)));
         self.warm(&probes, LONGEST_WARM_UPS, GROWTH_MAX)
     }
@@ -303,7 +303,9 @@ impl<'a> Search<'a> {
                 .map(|(variant, place)| self.probe(*variant, sizes[*place]))
                 .collect();
             let (mut trial, settings) = with_caches(self.written, self.plan(), &probes);
-            trial.plans_mut().for_each(follow_no_keys);
+            for plan in trial.plans_mut() {
+                follow_no_keys(plan);
+            }
             let progress = |share: f64| step(((pass + share) / passes).min(1.0));
             let recording = if self.is_computed {
                 self.steady_states.recording(&trial, &settings, effort)

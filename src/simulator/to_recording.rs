@@ -437,7 +437,9 @@ fn add_timeline(
         .intervals
         .iter_mut()
         .flat_map(|interval| &mut interval.state);
-    states.for_each(|state| state.used_memory_bytes += empty_bytes);
+    for state in states {
+        state.used_memory_bytes += empty_bytes;
+    }
     record.cache_timeline = Some(timeline);
     record.peak_misses = (record.hits + record.misses > 0).then_some(peak);
     if !plan.events.is_empty() {

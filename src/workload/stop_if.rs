@@ -31,7 +31,7 @@ pub fn conditions(plan: &Plan) -> Vec<StopCondition> {
     parsed.flatten().collect()
 }
 
-/// The opposite of each condition of `plan`, for a simulation, which has no reason to stop early.
+/// Turns each condition into the opposite expectation, which a simulation checks at the end of the phase. `after` is not applied.
 pub(super) fn as_expectations(plan: &Plan) -> Vec<Expectation> {
     let expectation = |stop: StopCondition| {
         let (comparison, symbol) = match stop.comparison {

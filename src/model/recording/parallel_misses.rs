@@ -62,9 +62,9 @@ fn with_others(own: &PhaseRecord, others: &[&PhaseRecord]) -> Option<(Peak, u64)
     match sums {
         None => peak.count = sum_of_peaks,
         Some(sums) => {
-            (0..)
-                .zip(&sums)
-                .for_each(|(second, count)| peak.raise(second, *count));
+            for (second, count) in (0..).zip(&sums) {
+                peak.raise(second, *count);
+            }
             peak.by_second = sums;
         }
     }

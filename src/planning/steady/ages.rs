@@ -31,7 +31,9 @@ pub(super) fn record(plan: &Plan, traffic: &SteadyTraffic, steady: &Steady) -> F
             .zip(&traffic.spaces)
             .filter(|(_, own)| space.is_none_or(|space| **own == space));
         let mut spells = Spells::default();
-        own.for_each(|(more, _)| spells.merge(more));
+        for (more, _) in own {
+            spells.merge(more);
+        }
         let age = spells.estimate();
         // The miniature has no keys that the policy may not evict, and is not needed if all keys fit.
         if age.observed_s == 0.0 {

@@ -39,7 +39,7 @@ pub(super) struct Memory {
     pub(super) bytes: Vec<u32>,
     /// The hash tables, if the size is the memory of a real server.
     tables: Option<Box<Tables>>,
-    /// For memcached, they decide what fits and what is evicted, and the policy only knows which keys exist.
+    /// Present only for memcached, whose slab classes decide what fits and what is evicted instead of the policy.
     pub(super) slabs: Option<Box<Slabs>>,
     /// memcached's overhead per item. It is 0 for other servers, and if the capacity is a number of keys.
     pub(super) header_bytes: u64,

@@ -157,7 +157,7 @@ impl SimulatedCache {
         }
     }
 
-    /// Returns the master of a key, and the number that the key has there. `None` if no master has heard of it.
+    /// Returns the index of a key's master, and the key's number on that master. `None` if the key has no hash slot yet.
     #[inline(always)]
     fn locate(&self, key: u32) -> Option<(usize, u32)> {
         match &self.cluster {

@@ -169,7 +169,7 @@ impl Requests {
         }
     }
 
-    /// The size of a `member` of the class at `place`, which has the number `key`.
+    /// The size of one key. It is number `member` in the class with the index `place`, and number `key` in the cache.
     #[inline]
     fn size(&self, place: usize, member: u64, key: u32) -> u32 {
         let turn = if self.classes[place].class.deaths_per_s > 0.0 {

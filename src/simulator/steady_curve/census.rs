@@ -108,7 +108,7 @@ pub(super) struct Measured {
     halfway_ms: u64,
     halfway_bytes: Option<u64>,
     half_ms: f64,
-    /// What a miss or an eviction counts for now.
+    /// The weight of a miss or an eviction at the current time. It is 0 in the first half, and highest in the middle of the second.
     weight: f64,
     next_check_ms: u64,
     peak_bytes: u64,

@@ -485,7 +485,7 @@ impl Topology {
     }
 }
 
-/// The index of a node's shard, and its place there.
+/// The index of a node's shard, and the node's index in that shard: 0 for the first master, and 1 for its replica.
 fn place_of(node: ClusterNode) -> (usize, usize) {
     match node {
         ClusterNode::Master(number) => (number as usize - 1, 0),
