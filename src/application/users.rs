@@ -8,7 +8,7 @@ use super::statistics::Tier;
 use crate::origin::OriginError;
 use cachebench_loadgen::counters::WorkerCounters;
 use cachebench_loadgen::schedule::{Schedule, nanoseconds};
-use cachebench_loadgen::{KeyHistory, LoadError, PhaseResult};
+use cachebench_loadgen::{KeyHistory, LoadError, PhaseProgress, PhaseResult};
 use cachebench_model::plan::{self, Balance, Effect, Load};
 use cachebench_traffic::Stream;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
@@ -168,6 +168,14 @@ impl<'a> Users<'a> {
                     _ => self.counters.error_with_text(DATABASE, &error.to_string()),
                 }
             }
+        }
+    }
+
+    pub(super) fn so_far(&self, now_ns: u64) -> PhaseProgress {
+        PhaseProgress {
+            elapsed_ns: now_ns - self.began_ns,
+            due: self.schedule.taken(),
+            ..self.counters.so_far()
         }
     }
 

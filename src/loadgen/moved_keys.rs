@@ -6,10 +6,7 @@ use std::sync::Arc;
 use crate::Access;
 use crate::cluster::{Map, Router};
 use cachebench_model::plan::{ClusterAction, Event, KeySpace, Plan};
-use cachebench_traffic::KeyNames;
-
-/// Of a larger key space, this number of keys at equal distances is looked at.
-const KEYS_MAX: u64 = 200_000;
+use cachebench_traffic::count_names;
 
 /// Which server had which key at one time.
 pub struct Placement {
@@ -51,14 +48,7 @@ impl Placement {
 
     /// Returns how many of `keys` belong to another server now, and how many were looked at.
     pub fn moved_since(&self, keys: &KeySpace) -> (u64, u64) {
-        let (now, names, mut name) = (Self::of(&self.map), KeyNames::new(keys), Vec::new());
-        let count = keys.count.min(KEYS_MAX);
-        let has_moved = |place: &u64| {
-            name.clear();
-            let key = u128::from(*place) * u128::from(keys.count) / u128::from(count);
-            names.append(key as u64, &mut name);
-            self.server(&name) != now.server(&name)
-        };
-        ((0..count).filter(has_moved).count() as u64, count)
+        let now = Self::of(&self.map);
+        count_names(keys, |name| self.server(name) != now.server(name))
     }
 }

@@ -10,7 +10,7 @@ use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{PhaseMeasure, Topic};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::warning::{Kind, Warning};
-use cachebench_verdicts::gate::expectations::holds;
+use cachebench_verdicts::stop_if::{Totals, crossing};
 use cachebench_workload::lengths::watched_keys;
 use cachebench_workload::stop_if::{self, StopCondition};
 
@@ -62,29 +62,35 @@ impl LiveChecks {
         if interrupt.is_stopped() {
             return;
         }
-        let elapsed_s = now.elapsed_ns as f64 / 1e9;
-        let mut due = self
-            .conditions
-            .iter()
-            .filter(|stop| elapsed_s >= stop.delay.as_secs_f64());
-        self.crossed = due.find_map(|stop| {
-            let value = self.value(stop, now).filter(|value| holds(*value, stop.comparison, stop.limit))?;
-            let value = stop.measure.definition().unit.format(value);
-            Some(format!("`stop_if` ended the run after {elapsed_s:.1} s, because `{}` was true with {value}", stop.text))
-        });
+        self.crossed = self
+            .crossing(now)
+            .map(|words| format!("`stop_if` ended the run {words}"));
         if self.crossed.is_some() {
             interrupt.end_run();
         }
+    }
+
+    /// The checks for the phase of a simulated application with this index.
+    pub(crate) fn of_simulation(plan: &Plan, phase: usize) -> Self {
+        let mut conditions = stop_if::conditions(plan);
+        conditions.retain(|condition| condition.phase == phase);
+        Self {
+            conditions,
+            ..Self::default()
+        }
+    }
+
+    /// Says when and why a condition is true, if one is `now`.
+    pub(crate) fn crossing(&self, now: &PhaseProgress) -> Option<String> {
+        crossing(&self.conditions, now.elapsed_ns as f64 / 1e9, |stop| {
+            self.value(stop, now)
+        })
     }
 
     fn value(&self, condition: &StopCondition, now: &PhaseProgress) -> Option<f64> {
         let divided = |part: f64, whole: u64| (whole > 0).then(|| part / whole as f64);
         let (counts, latencies) = (now.counts, &now.latencies);
         match condition.measure {
-            PhaseMeasure::Errors => Some(counts.errors as f64),
-            PhaseMeasure::ErrorRate => divided(counts.errors as f64, now.due),
-            PhaseMeasure::Misses => Some(counts.misses as f64),
-            PhaseMeasure::HitRatio => divided(counts.hits as f64, counts.hits + counts.misses),
             PhaseMeasure::Throughput => divided(counts.operations as f64 * 1e9, now.elapsed_ns),
             PhaseMeasure::LatencyMean => divided(latencies.sum_ns() / 1e9, latencies.count()),
             PhaseMeasure::LatencyPercentile(at) => {
@@ -97,7 +103,15 @@ impl LiveChecks {
                     .find(|(phase, _)| *phase == condition.phase)?;
                 Some(sampler.as_ref().ok()?.peak() as f64)
             }
-            _ => None,
+            measure => {
+                let totals = Totals {
+                    due: now.due,
+                    hits: counts.hits,
+                    misses: counts.misses,
+                    errors: counts.errors,
+                };
+                totals.value(measure)
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::cache::SimulatedCache;
+use super::cache::{SimulatedCache, StopChecks};
 use super::driver::Turn;
 use super::executor::Holder;
 use super::late_writes;
@@ -62,6 +62,7 @@ pub(super) fn caches(pass: &Pass<'_>, has_ttls: bool) -> Vec<Simulated> {
         patterns,
         sampling,
         repetition,
+        hot_slots,
         ..
     } = *pass.passes;
     let executes = pass.executes;
@@ -88,6 +89,7 @@ pub(super) fn caches(pass: &Pass<'_>, has_ttls: bool) -> Vec<Simulated> {
     let mut caches = Vec::new();
     if lru.len() >= CURVE_MIN
         && reads_fill
+        && plan.stop_if.is_empty()
         && !(executes || has_ttls || has_late_writes || has_turns || plan.follows_fates())
     {
         let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
@@ -95,17 +97,14 @@ pub(super) fn caches(pass: &Pass<'_>, has_ttls: bool) -> Vec<Simulated> {
     } else {
         all.extend(lru.into_iter().map(|(index, _)| index));
     }
-    if !optimal.is_empty() {
-        let (indices, sizes): (Vec<_>, Vec<_>) = optimal.into_iter().unzip();
-        let mut optimal = Box::new(OptimalCaches::new(&sizes));
-        optimal.has_late_writes = has_late_writes;
-        optimal.lacks_fills = executes && plan.loads().any(plan_requests::fills);
-        caches.push(Simulated::Optimal(indices, optimal));
-    }
+    caches.extend(optimal_caches(pass, optimal));
     caches.extend(all.into_iter().filter_map(|index| {
         let share = sampling.share * key_share(plan);
         let cache = of_variant(experiment.plan(index), settings[index], share, repetition)?;
-        let mut cache = cache.with_spaces(spaces);
+        let mut cache = cache
+            .with_spaces(spaces)
+            .with_hot_slots(hot_slots)
+            .with_stop_checks(StopChecks::of(experiment.plan(index), share));
         if executes {
             cache = cache.executing(plan.loads().all(is_table_with_sizes));
         }
@@ -121,6 +120,22 @@ pub(super) fn caches(pass: &Pass<'_>, has_ttls: bool) -> Vec<Simulated> {
         Some(Simulated::One(index, Box::new(cache.with_fates(fates))))
     }));
     caches
+}
+
+/// `sizes` has the index and the number of keys of each optimal cache. Those with the same masters share their list of requests.
+fn optimal_caches(pass: &Pass<'_>, mut sizes: Vec<(usize, u64)>) -> Vec<Simulated> {
+    let masters = |(index, _): &(usize, u64)| pass.passes.experiment.plan(*index).masters();
+    let combine = |group: &[(usize, u64)]| {
+        let (indices, sizes): (Vec<_>, Vec<_>) = group.iter().copied().unzip();
+        let mut optimal = Box::new(OptimalCaches::new(&sizes, masters(&group[0]) as usize));
+        optimal.has_late_writes = late_writes::can_occur(&pass.plan);
+        optimal.lacks_fills = pass.executes && pass.plan.loads().any(plan_requests::fills);
+        Simulated::Optimal(indices, optimal)
+    };
+    sizes.sort_by_key(masters);
+    (sizes.chunk_by(|one, other| masters(one) == masters(other)))
+        .map(combine)
+        .collect()
 }
 
 fn is_table_with_sizes(load: &Load) -> bool {
@@ -185,6 +200,18 @@ pub(super) fn bytes_for_commands(
         let bytes = server.map_or(0, |server| server.bytes_for_commands(commands.len() as u64));
         (bytes as f64 * key_share(plan)) as u64
     })
+}
+
+/// The indices of the first variant and phase in which `stop_if` would have ended a run, and the words for that.
+pub(super) fn crossed_limit(caches: &[Simulated]) -> Option<(usize, usize, String)> {
+    let crossed = caches.iter().filter_map(|cache| match cache {
+        Simulated::One(variant, cache) => {
+            let (phase, words) = cache.crossed_limit()?;
+            Some((*variant, *phase, words.clone()))
+        }
+        Simulated::Lru(..) | Simulated::Optimal(..) => None,
+    });
+    crossed.min()
 }
 
 /// Lets keys expire during the pauses after the last request.

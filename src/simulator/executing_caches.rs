@@ -11,10 +11,11 @@ use super::executor::{Executor, Unlimited};
 use super::passes::Pass;
 use super::plan_steps::PlanSteps;
 use super::steps::Steps;
-use super::{Counts, OnProgress, Processed, SimulateError};
+use super::{Counts, OnProgress, Processed, SimulateError, topology};
 use cachebench_model::host;
 use cachebench_support::words;
 use cachebench_traces::key_pattern::matching::classifier;
+use cachebench_traffic::slot;
 
 const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to \
     its script as one of KEYS";
@@ -176,8 +177,8 @@ fn work(
     };
     let pattern = classifier(pass.passes.patterns);
     let mut executors: Vec<_> = caches.iter().map(executor).collect();
-    // All optimal caches are computed together, so one thread has at most one entry for them.
-    let mut unlimited = Unlimited::default();
+    let mut unlimited: Vec<_> = caches.iter().map(|_| Unlimited::default()).collect();
+    let has_slots = experiment.plans().any(topology::is_needed);
     for task in tasks {
         let mut result = Done::default();
         match task {
@@ -190,7 +191,9 @@ fn work(
                 let histograms = server.map_or(0, |server| {
                     server.bytes_for_commands(steps.commands.len() as u64)
                 });
-                for (cache, executor) in caches.iter_mut().zip(&mut executors) {
+                for ((cache, executor), unlimited) in
+                    caches.iter_mut().zip(&mut executors).zip(&mut unlimited)
+                {
                     match cache {
                         Simulated::One(_, cache) => {
                             cache.enter(phase, began_ms);
@@ -199,7 +202,10 @@ fn work(
                             executor.run(cache.as_mut(), &steps);
                         }
                         together => {
-                            executor.run(&mut unlimited, &steps);
+                            executor.run(unlimited, &steps);
+                            for request in unlimited.requests.iter_mut().filter(|_| has_slots) {
+                                request.slot = slot::of_key(steps.keys.name(request.key));
+                            }
                             together.run(&unlimited.requests);
                             unlimited.requests.clear();
                         }

@@ -90,12 +90,14 @@ use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
 use cachebench_traces::key_pattern::followed::followed_patterns;
 use cachebench_traces::trace::replayed::Coverage;
+use cachebench_verdicts::stop_if;
 use counts::Counts;
 use driver::Turn;
 use error::KEYS_MAX;
 use key_forms::KeyForms;
 use key_sampling::KeySampling;
 use passes::{Passes, Results};
+use scaled_plan::HotSlots;
 use value_sizes::ValueSizes;
 
 /// Number of connections that a run keeps open besides those of the workload's clients.
@@ -189,7 +191,13 @@ fn run(
     let spaces = has_spaces.then_some(&plan.keys.spaces[..]);
     let rates = full.plans().map(|plan| closed_loop_rate(plan) * scale);
     let rates: Vec<_> = rates.collect();
+    let hot_slots = if scale < 1.0 && experiment.plans().any(topology::is_needed) {
+        HotSlots::of_phases(full.first(), plan, traces)
+    } else {
+        Vec::new()
+    };
     let mut passes = Passes {
+        hot_slots: &hot_slots,
         experiment,
         traces,
         settings: &miniatures,
@@ -208,6 +216,7 @@ fn run(
     };
     let repeat = plan.repeat.max(1);
     let mut rounds = Vec::new();
+    let mut crossed = None;
     let results = loop {
         let mut results =
             passes.run(&|share| progress((rounds.len() as f64 + share) / f64::from(repeat)))?;
@@ -215,6 +224,7 @@ fn run(
             return Err(SimulateError::NoSizes);
         }
         rounds.push(simulated.repetitions(&results.phases, &mut results.caches));
+        crossed = crossed.or_else(|| caches::crossed_limit(&results.caches));
         passes.repetition += 1;
         if passes.repetition == u64::from(repeat) {
             break results;
@@ -222,6 +232,10 @@ fn run(
     };
     let mut recording = simulated.recording(rounds, &results.phases, &look);
     add_warnings(&mut recording, &passes, settings, results);
+    if let Some((variant, phase, words)) = crossed {
+        let label = &experiment.variants[variant].label;
+        stop_if::fail_simulation(&mut recording, label, &plan.phases[phase].name, &words);
+    }
     without_small_samples(recording, settings, KeySampling::new(share))
 }
 
@@ -331,15 +345,25 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     {
         return Err(SimulateError::BeladyInBytes);
     }
-    if !plan.events.is_empty()
-        && settings
-            .iter()
-            .any(|setting| setting.policy == Policy::Belady)
+    if settings
+        .iter()
+        .any(|setting| setting.policy == Policy::Belady)
     {
-        let text = "the policy belady cannot follow `events`; leave it out, or remove them with --set events=";
-        return Err(SimulateError::Directive(text.to_owned()));
+        let unfollowed = [
+            ("events", !plan.events.is_empty()),
+            ("stop_if", !plan.stop_if.is_empty()),
+        ];
+        if let Some((name, _)) = unfollowed.into_iter().find(|(_, is_used)| *is_used) {
+            return Err(SimulateError::Directive(format!(
+                "the policy belady cannot follow `{name}`; leave it out, or remove the setting with --set {name}="
+            )));
+        }
     }
     topology::check(plan)?;
+    if plan.loads().next().is_some() && plan.loads().all(|load| load.fan_out.is_some()) {
+        let text = "the workload only publishes messages, which use no keys, so there is nothing to simulate; use `cachebench run`";
+        return Err(SimulateError::Directive(text.to_owned()));
+    }
     if plan.application.is_some() {
         return Err(SimulateError::Application);
     }

@@ -4,6 +4,7 @@ use std::thread;
 
 use super::caches::{self, Simulated};
 use super::key_sampling::KeySampling;
+use super::scaled_plan::HotSlots;
 use super::value_sizes::ValueSizes;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
 use super::{by_phase, bytes_of, executing_caches, reading, request_caches};
@@ -21,6 +22,8 @@ pub(super) struct Passes<'a> {
     /// The key patterns, such as `session:*`, by which the fates of a trace's keys are reported.
     pub(super) patterns: &'a [String],
     pub(super) sampling: KeySampling,
+    /// Those of each phase, if a plan with several masters is scaled down.
+    pub(super) hot_slots: &'a [HotSlots],
     /// The number of the repetition, from 0.
     pub(super) repetition: u64,
 }

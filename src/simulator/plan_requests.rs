@@ -207,6 +207,32 @@ impl<'a> PlanRequests<'a> {
         }
     }
 
+    /// Returns the slots of the first `count` keys that the phase with this index would request if it had no end.
+    pub(super) fn draw_slots(&mut self, phase: usize, count: usize) -> Vec<u16> {
+        let Some(load) = self.plan.phases[phase].load() else {
+            return Vec::new();
+        };
+        let traffic = PhaseTraffic::of(self.plan, load, phase, 0, 1);
+        let mut requests = RegeneratedRequests::of(&traffic, &[count as u64]);
+        let steps: Vec<_> = (0..load.operations.len())
+            .map(|operation| self.steps(phase, operation))
+            .collect();
+        let mut slots = Vec::new();
+        while let Some((requested, _)) = requests.next() {
+            let own = steps.get(requests.operation()).into_iter().flatten();
+            for step in own.filter(|step| step.requested.contains(&requested)) {
+                self.name.clear();
+                self.forms.append(
+                    step.first + step.stride * requested,
+                    &self.names,
+                    &mut self.name,
+                );
+                slots.push(slot::of_key(&self.name));
+            }
+        }
+        slots
+    }
+
     fn trace(
         &self,
         load: &Load,

@@ -13,12 +13,13 @@ use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Speed};
+use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::parallel_misses;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
-    FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
-    SurvivalRecord, VariantRecord,
+    ClusterRecord, FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA,
+    Sample, Server, SurvivalRecord, VariantRecord,
 };
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
@@ -28,11 +29,13 @@ use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;
 use cachebench_traffic::fates::Ending;
 use cachebench_traffic::survival::score_with_expiry;
+use cachebench_traffic::{count_names, slot};
 use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
 use cachebench_verdicts::gate::expectations;
+use cachebench_verdicts::stop_if::Totals;
 use cachebench_workload::eviction::asks_for_memory;
-use cachebench_workload::warnings_without_server;
+use cachebench_workload::{stop_if, warnings_without_server};
 
 /// What a run calls the error of a request whose master is down.
 const UNREACHABLE: &str = "node_unreachable";
@@ -189,8 +192,9 @@ fn judged(
         // Where these metrics have no value, a run would have none either, so the expectation fails as in a run.
         let mut all = plan.expect.iter();
         verdict.left.is_some() && verdict.right.is_some()
-            || all
-                .any(|one| one.text == verdict.text && (is_about_reads(one) || is_about_fates(one)))
+            || all.any(|one| {
+                one.text == verdict.text && (is_about_reads(one) || is_about_fates_or_outages(one))
+            })
     });
     let mut unknown: Vec<_> = unknown
         .into_iter()
@@ -320,6 +324,13 @@ fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
             plan.expect.iter().any(is_about_speed),
             "expectations about latency or throughput were not checked, because a simulation has neither; use `cachebench run`",
         ),
+        (
+            stop_if::conditions(plan)
+                .iter()
+                .any(|stop| !Totals::tell(stop.measure)),
+            "the conditions of `stop_if` about latency, throughput or lengths were not checked, because a simulation does not compute \
+             them; use `cachebench run`",
+        ),
     ]);
     texts.into_iter().map(str::to_owned)
 }
@@ -331,9 +342,9 @@ fn is_about_speed(expectation: &Expectation) -> bool {
         .any(|metric| metric.definition().kind == FigureKind::Speed)
 }
 
-fn is_about_fates(expectation: &Expectation) -> bool {
+fn is_about_fates_or_outages(expectation: &Expectation) -> bool {
     let mut metrics = expectation.metrics();
-    metrics.any(|metric| metric.definition().topic == Topic::Fate)
+    metrics.any(|metric| matches!(metric.definition().topic, Topic::Fate | Topic::Recovery))
 }
 
 /// Whether an expectation needs no other metrics than hit ratios, and the times until a hit ratio or a rate of misses.
@@ -384,7 +395,6 @@ pub(super) fn repetition(
     let mut records = Vec::new();
     for (number, (phase, counts)) in plan.phases.iter().zip(phases).enumerate() {
         let counts = counts.get(index).copied().unwrap_or_default();
-        let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
         let mut record = phase_record(&phase.name, before, counts);
         if let Some(timelines) = timelines {
             add_timeline(&mut record, timelines, plan, number, empty);
@@ -393,8 +403,10 @@ pub(super) fn repetition(
         record.refills = reacts.then(|| counts.refills.unwrap_or_default());
         let reactions = traces.starting_reactions(plan, number).unwrap_or_default();
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(counts.open));
-        let by_space = reads_by_space(&plan.keys, reads);
-        record.reads_by_space.extend(by_space);
+        if let Some(cache) = cache {
+            record.reads_by_space = reads_by_space(&plan.keys, cache.reads_by_space(number));
+            add_nodes(&mut record, cache, plan, number, share);
+        }
         records.push(record);
         before = counts;
     }
@@ -444,6 +456,35 @@ fn add_timeline(
     record.peak_misses = (record.hits + record.misses > 0).then_some(peak);
     if !plan.events.is_empty() {
         record.peak_errors = timelines.peak_errors(phase);
+    }
+}
+
+/// Adds the requests of each node in the phase with this index, and the keys that its events have moved. `share` is that of a sample.
+fn add_nodes(
+    record: &mut PhaseRecord,
+    cache: &SimulatedCache,
+    plan: &Plan,
+    phase: usize,
+    share: f64,
+) {
+    let requests_by_node = cache.requests_by_node(phase);
+    // A few popular keys decide which node is the busiest, and a sample has too many or too few of them.
+    if requests_by_node.len() > 1 && share >= 1.0 {
+        record.cluster = Some(ClusterRecord {
+            requests_by_node,
+            ..ClusterRecord::default()
+        });
+    }
+    // The names of a trace's keys are unknown.
+    if plan.loads().all(|load| load.recorded.is_none())
+        && let Some(has_moved) = cache
+            .topology()
+            .and_then(|topology| topology.moved_slots(phase))
+    {
+        let moved = count_names(&plan.keys, |name| {
+            has_moved[usize::from(slot::of_key(name))]
+        });
+        record.moved_keys = Some(Portion::of(moved));
     }
 }
 

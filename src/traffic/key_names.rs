@@ -100,6 +100,20 @@ impl From<NumberedText> for KeyNames {
     }
 }
 
+/// Returns how many names of `keys` are `wanted`, and how many were looked at. Of a large key space, these are some at equal distances.
+pub fn count_names(keys: &KeySpace, wanted: impl Fn(&[u8]) -> bool) -> (u64, u64) {
+    const LOOKED_AT_MAX: u64 = 200_000;
+    let (names, mut name) = (KeyNames::new(keys), Vec::new());
+    let count = keys.count.min(LOOKED_AT_MAX);
+    let is_wanted = |place: &u64| {
+        name.clear();
+        let key = u128::from(*place) * u128::from(keys.count) / u128::from(count);
+        names.append(key as u64, &mut name);
+        wanted(&name)
+    };
+    ((0..count).filter(is_wanted).count() as u64, count)
+}
+
 #[cfg(test)]
 mod tests {
     use cachebench_workload as workload;

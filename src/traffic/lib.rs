@@ -47,7 +47,7 @@ pub use distribution::ycsb_zipfian::YcsbZipfian;
 pub use distribution::zipfian::Zipfian;
 pub use key_classes::Births;
 pub(crate) use key_classes::KeyClasses;
-pub use key_names::KeyNames;
+pub use key_names::{KeyNames, count_names};
 pub use number_text::NumberedText;
 pub use rng::Stream;
 pub use texts::Texts;

@@ -7,4 +7,5 @@ pub mod gate;
 pub mod history;
 pub mod lru_clock;
 pub mod problems;
+pub mod stop_if;
 pub mod verdict;

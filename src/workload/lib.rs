@@ -324,9 +324,6 @@ impl Loader {
         let mut plan = check::check(&workload, &context);
         self.sources.extend(files.into_sources());
         plan.warnings.extend_from_slice(&self.warnings);
-        if changes.is_simulated {
-            plan.expect.extend(stop_if::as_expectations(&plan));
-        }
         Some(plan)
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::expression::{self, Expression};
 use crate::problem::{TextProblem, problem_at};
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use cachebench_model::plan::{Comparison, Expectation, Plan, Side, Unit};
+use cachebench_model::plan::{Comparison, Plan, Side, Unit};
 
 /// A guess of how long the first few replies would decide a ratio, a rate or a percentile.
 const DEFAULT_DELAY: Duration = Duration::from_secs(1);
@@ -29,39 +29,6 @@ pub fn conditions(plan: &Plan) -> Vec<StopCondition> {
         .iter()
         .filter_map(|text| parse(text, plan).ok());
     parsed.flatten().collect()
-}
-
-/// Turns each condition into the opposite expectation, which a simulation checks at the end of the phase. `after` is not applied.
-pub(super) fn as_expectations(plan: &Plan) -> Vec<Expectation> {
-    let expectation = |stop: StopCondition| {
-        let (comparison, symbol) = match stop.comparison {
-            Comparison::Less => (Comparison::AtLeast, ">="),
-            Comparison::AtMost => (Comparison::Greater, ">"),
-            Comparison::Equal => (Comparison::NotEqual, "!="),
-            Comparison::NotEqual => (Comparison::Equal, "=="),
-            Comparison::AtLeast => (Comparison::Less, "<"),
-            Comparison::Greater => (Comparison::AtMost, "<="),
-        };
-        let written = stop.text.split(" after ").next().unwrap_or_default();
-        let limit = written
-            .rsplit(['<', '>', '='])
-            .next()
-            .unwrap_or_default()
-            .trim();
-        let text = format!(
-            "{}.{} {symbol} {limit}",
-            plan.phases[stop.phase].name,
-            stop.measure.name()
-        );
-        let left = Side::Metric(AnyMetric::Phase(stop.phase, Part::Whole, stop.measure));
-        Expression {
-            left,
-            comparison,
-            right: Side::Number(stop.limit),
-        }
-        .into_expectation(text)
-    };
-    conditions(plan).into_iter().map(expectation).collect()
 }
 
 fn problem(text: &str, message: &str) -> TextProblem {
@@ -88,7 +55,7 @@ pub(super) fn parse(text: &str, plan: &Plan) -> Result<Vec<StopCondition>, TextP
         Err(failure) => failure,
     };
     let mut all = Vec::new();
-    // Released workloads rely on it that not even errors stop a warm-up of a fixed length.
+    // Not even errors stop a warm-up of a fixed length.
     for (index, phase) in plan.phases.iter().enumerate() {
         if phase.load().is_some()
             && (!phase.is_warm_up || phase.lasts_until_steady)

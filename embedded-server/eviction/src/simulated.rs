@@ -26,6 +26,12 @@ pub trait SimulatedEviction: Send {
     /// Called when a key in the cache was read or written.
     fn on_access(&mut self, key: u32);
 
+    /// Called instead of [`Self::on_access`] for a read. Unlike a write, it reaches only one node of a master with replicas.
+    #[inline(always)]
+    fn on_read(&mut self, key: u32) {
+        self.on_access(key);
+    }
+
     /// Called when the value or the expiration time of a key in the cache was changed.
     fn on_modify(&mut self, _key: u32) {}
 

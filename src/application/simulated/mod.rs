@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use super::users::Users;
 use cachebench_loadgen::schedule::nanoseconds;
-use cachebench_loadgen::{Limits, LoadError, PhaseResult};
+use cachebench_loadgen::{Limits, LoadError, PhaseProgress, PhaseResult};
 use cachebench_model::limits;
 use cachebench_model::plan::{ApplicationAction, ApplicationEvent, Load, Plan};
 use cachebench_model::recording::records::{EventRecord, Sample};
@@ -27,6 +27,18 @@ use servers::{Answer, Servers};
 const PROGRESS_REQUESTS: u64 = 1 << 18;
 /// A repetition keeps at most so many samples of its shared cache.
 const SAMPLES_MAX: usize = 128;
+
+/// As in a run, the totals of a phase are checked ten times a second.
+const CHECK_INTERVAL_MS: u64 = 100;
+
+/// What is called while a phase is simulated.
+#[derive(Clone, Copy)]
+pub struct Watchers<'a> {
+    /// Gets the share of the phase that is done.
+    pub progress: &'a dyn Fn(f64),
+    /// Gets the totals of the phase so far.
+    pub check: Option<&'a dyn Fn(&PhaseProgress)>,
+}
 
 /// One repetition of one variant.
 pub struct Simulation<'a> {
@@ -84,12 +96,12 @@ impl<'a> Simulation<'a> {
         self.servers.caches.advance_to(end_ns);
     }
 
-    /// Sends the requests of the phase with this `index`. `progress` gets the share of the phase that is done.
+    /// Sends the requests of the phase with this `index`.
     pub fn serve(
         &mut self,
         index: usize,
         load: &'a Load,
-        progress: &dyn Fn(f64),
+        watchers: Watchers<'_>,
     ) -> Result<PhaseResult, LoadError> {
         let (settings, began_ns) = (self.servers.settings, self.servers.now_ns);
         let traffic = PhaseTraffic::of(self.plan, load, index, self.repetition, 1);
@@ -116,13 +128,16 @@ impl<'a> Simulation<'a> {
             let event_ns = events.peek().map_or(u64::MAX, |event| {
                 began_ns.saturating_add(nanoseconds(event.at))
             });
-            let is_over = self.send_until(event_ns.min(drained_ns), &mut clients, progress);
+            let is_over = self.send_until(event_ns.min(drained_ns), &mut clients, watchers);
             match events.next_if(|_| !is_over && event_ns < drained_ns) {
                 Some(event) => self.perform(event.action),
                 None => break,
             }
         }
         self.missed_events.extend(events);
+        if let Some(check) = watchers.check {
+            check(&clients.users.so_far(self.servers.now_ns));
+        }
         clients.users.waiting -= clients.free_at_ns.map_or(0, |times| times.len() as u64);
         let (result, slow) = clients
             .users
@@ -146,7 +161,7 @@ impl<'a> Simulation<'a> {
         &mut self,
         until_ns: u64,
         clients: &mut Clients<'_>,
-        progress: &dyn Fn(f64),
+        watchers: Watchers<'_>,
     ) -> bool {
         loop {
             let send_ns = clients.next_send_ns(self.servers.now_ns);
@@ -163,7 +178,7 @@ impl<'a> Simulation<'a> {
                 }
                 next_ns = next_ns.min(clients.users.schedule.end_ns());
             }
-            self.pass_time(next_ns.min(until_ns), clients);
+            self.pass_time(next_ns.min(until_ns), clients, watchers);
             if next_ns >= until_ns {
                 return false;
             } else if next_ns == server_ns {
@@ -184,7 +199,7 @@ impl<'a> Simulation<'a> {
                     .taken()
                     .is_multiple_of(PROGRESS_REQUESTS)
                 {
-                    progress(clients.users.share_done(next_ns));
+                    (watchers.progress)(clients.users.share_done(next_ns));
                 }
             }
             while let Some(answer) = self.servers.answers.pop() {
@@ -194,11 +209,17 @@ impl<'a> Simulation<'a> {
     }
 
     #[inline]
-    fn pass_time(&mut self, now_ns: u64, clients: &mut Clients<'_>) {
+    fn pass_time(&mut self, now_ns: u64, clients: &mut Clients<'_>, watchers: Watchers<'_>) {
         self.servers.now_ns = now_ns;
         let now_ms = now_ns / 1_000_000;
-        if std::mem::replace(&mut clients.batch_ms, now_ms) != now_ms {
+        let before_ms = std::mem::replace(&mut clients.batch_ms, now_ms);
+        if before_ms != now_ms {
             clients.users.counters.end_batch();
+            if let Some(check) = watchers.check
+                && before_ms / CHECK_INTERVAL_MS != now_ms / CHECK_INTERVAL_MS
+            {
+                check(&clients.users.so_far(now_ns));
+            }
             clients.users.counters.begin_batch(now_ns);
             self.servers.caches.advance_to(now_ns);
             if now_ns >= self.next_sample_ns {

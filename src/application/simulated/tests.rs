@@ -15,7 +15,18 @@ fn simulate(workload: &str) -> (PhaseResult, ApplicationRecord) {
         let Action::Load(load) = &phase.action else {
             panic!("a pause")
         };
-        last = Some(simulation.serve(index, load, &|_| ()).unwrap());
+        last = Some(
+            simulation
+                .serve(
+                    index,
+                    load,
+                    super::Watchers {
+                        progress: &|_| (),
+                        check: None,
+                    },
+                )
+                .unwrap(),
+        );
     }
     let mut result = last.unwrap();
     let record = result.application.take().unwrap();

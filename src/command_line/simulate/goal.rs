@@ -56,13 +56,16 @@ impl Goal {
         Ok(())
     }
 
-    /// Makes the goal the only expectations of `plan`.
+    /// Makes the goal the only limit of `experiment`, because a search also tries caches that cross the others.
     pub(super) fn set(&self, experiment: &mut Experiment) -> anyhow::Result<()> {
         let mut objective = self.objectives.objective.clone();
         if let Some(limit) = sources::rate(DATABASE_LIMIT, self.database_limit.as_deref())? {
             objective.extend(database_objectives(experiment.first(), limit)?);
         }
-        experiment.plans_mut().for_each(|plan| plan.expect.clear());
+        for plan in experiment.plans_mut() {
+            plan.expect.clear();
+            plan.stop_if.clear();
+        }
         ObjectiveArgs { objective }.add_to(experiment)?;
         let mut metrics = experiment
             .first()

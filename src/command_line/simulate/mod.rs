@@ -313,6 +313,9 @@ fn record(
         if findings.is_none() {
             auto_warm_up::resolve(experiment, settings, method.server, false);
         }
+        if let Some(chosen) = method.share {
+            scaled_plan::check_share(experiment.first(), settings, chosen).map_err(BadInput)?;
+        }
         let share = findings
             .as_ref()
             .map_or(method.share, |findings| findings.share);

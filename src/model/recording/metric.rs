@@ -313,6 +313,21 @@ impl<'a> Scope<'a> {
         }
     }
 
+    /// `None` if the reads of the key space may be among those that `phase` has for no key space. A scaled-down simulation leaves out
+    /// the spaces of which it has too few keys.
+    fn known_reads(self, phase: &PhaseRecord, repetition: &Repetition) -> Option<Reads> {
+        let by_space = &phase.reads_by_space;
+        // Scaling has rounded each count.
+        let assigned: u64 = by_space
+            .values()
+            .map(|reads| reads.hits + reads.misses + 1)
+            .sum();
+        let is_left_out = repetition.key_share.is_some()
+            && self.space.is_some_and(|name| !by_space.contains_key(name))
+            && assigned + 1 < phase.hits + phase.misses;
+        (!is_left_out).then(|| self.reads(phase))
+    }
+
     fn reads(self, phase: &PhaseRecord) -> Reads {
         let (hits, misses) = (phase.hits, phase.misses);
         match self.space {
@@ -356,8 +371,8 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
     let single = || phases.first().filter(|_| scope.phase.is_some());
     let census = || single()?.drawn.as_ref()?.census;
     let recovery = || repetition.recovery_in(single()?);
-    let hits = || total(&|phase| Some(scope.reads(phase).hits));
-    let misses = || total(&|phase| Some(scope.reads(phase).misses));
+    let hits = || total(&|phase| Some(scope.known_reads(phase, repetition)?.hits));
+    let misses = || total(&|phase| Some(scope.known_reads(phase, repetition)?.misses));
     if let Some(value) = single().and_then(|phase| of_steady_state(scope, measure, phase)) {
         return Some(value);
     }

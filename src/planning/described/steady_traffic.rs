@@ -184,6 +184,10 @@ fn note_obstacles(streams: &mut Streams, plan: &Plan, stage: &Stage<'_>) {
             "a hash tag puts a whole key space on one master",
         ),
         (
+            plan.reads_from_replicas(),
+            "a master evicts without knowing the reads of its replicas",
+        ),
+        (
             plan.existing_keys.is_some(),
             "its keys are those of a server",
         ),

@@ -38,6 +38,9 @@ fn traffic(cache: Cache<'_>) -> Result<SteadyTraffic, SimulateError> {
     if !cache.plan.events.is_empty() {
         return Err(refusal("the workload has `events`"));
     }
+    if !cache.plan.stop_if.is_empty() {
+        return Err(refusal("the workload has `stop_if`"));
+    }
     let traffic = cache
         .traffic(None, None)
         .ok_or_else(|| refusal("the workload does not generate all of its requests for keys"))?;

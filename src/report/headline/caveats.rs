@@ -117,10 +117,18 @@ fn unmeasured(run: &Run<'_>) -> Option<String> {
         .iter()
         .filter_map(|finding| run.subject_of(finding));
     let unknown = subjects.filter(|subject| !is_known(run.recording, subject.selector));
-    let titles: Vec<_> = unknown.map(|subject| subject.title()).collect();
+    let unknown: Vec<_> = unknown.collect();
+    let titles: Vec<_> = unknown.iter().map(|subject| subject.title()).collect();
+    // A simulation computes these metrics, so a warning has the reason why one is missing.
+    let needs_server = unknown.iter().any(|subject| {
+        !matches!(
+            subject.selector.definition().topic,
+            metric::Topic::Reads | metric::Topic::Recovery
+        )
+    });
     let advice = match run.basis {
-        Basis::Measured | Basis::Predicted => "",
-        Basis::Simulated => " A simulation has no server, so try `cachebench run`.",
+        Basis::Simulated if needs_server => " A simulation has no server, so try `cachebench run`.",
+        Basis::Measured | Basis::Predicted | Basis::Simulated => "",
         Basis::Steady => {
             " The steady state has no single requests, so simulate them without `--steady`."
         }

@@ -1,17 +1,28 @@
 //! Sends each request to the master of its key, and does to the masters' keys what the events of a workload do.
 
+use std::collections::BTreeMap;
+
 use super::SimulatedCache;
 use super::master::{Master, Occupancy};
 use crate::by_key::ByKey;
 use crate::executor::Holder as _;
-use crate::request::Request;
-use crate::topology::{Effect, Topology};
+use crate::request::{Kind, Request};
+use crate::scaled_plan::HotSlots;
+use crate::topology::{Effect, Roles, Topology};
 
 pub(super) struct Cluster {
     pub(super) topology: Topology,
     places: ByKey<Option<Place>>,
     /// That of all masters together.
     pub(super) occupancy: Occupancy,
+    /// Those of each phase, if the plan is scaled down.
+    pub(super) hot_slots: Vec<HotSlots>,
+    /// The phase whose turn it is, and the roles of each master's nodes in it.
+    phase: usize,
+    roles: Vec<Roles>,
+    /// The requests that the nodes have got, by phase, master and node.
+    requests: Vec<Vec<Vec<u64>>>,
+    sent: usize,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -28,7 +39,47 @@ impl Cluster {
             topology,
             places: ByKey::default(),
             occupancy: Occupancy::default(),
+            hot_slots: Vec::new(),
+            phase: 0,
+            roles: Vec::new(),
+            requests: Vec::new(),
+            sent: 0,
         }
+    }
+
+    /// Begins or continues a turn of a phase that started at `began_ms`.
+    pub(super) fn enter(&mut self, phase: usize, began_ms: u64, masters: &mut [Master]) {
+        self.topology.enter(phase, began_ms);
+        self.phase = phase;
+        if self.requests.len() <= phase {
+            let shards = 0..masters.len();
+            let zeros = shards
+                .map(|master| vec![0; self.topology.nodes(master)])
+                .collect();
+            self.requests.resize(phase + 1, zeros);
+        }
+        self.assign_roles(masters);
+    }
+
+    fn assign_roles(&mut self, masters: &mut [Master]) {
+        self.roles.clear();
+        for (index, master) in masters.iter_mut().enumerate() {
+            let roles = self.topology.roles(index, self.phase);
+            master.set_roles(&roles);
+            self.roles.push(roles);
+        }
+    }
+
+    pub(super) fn requests_by_node(&self, phase: usize) -> BTreeMap<String, u64> {
+        let mut all = BTreeMap::new();
+        for (master, nodes) in self.requests.get(phase).into_iter().flatten().enumerate() {
+            for (node, count) in nodes.iter().enumerate() {
+                if node == 0 || *count > 0 {
+                    all.insert(self.topology.name(master, node), *count);
+                }
+            }
+        }
+        all
     }
 
     #[inline]
@@ -52,10 +103,31 @@ impl Cluster {
         (master.into(), number)
     }
 
+    /// Returns whether a node takes `request`, and counts it for that node.
     #[inline]
-    pub(super) fn is_down(&self, request: &Request) -> bool {
-        self.locate(request.key)
-            .is_some_and(|(master, _)| self.topology.is_down(master, request.at_ms))
+    pub(super) fn send(&mut self, request: &Request) -> bool {
+        let Some(place) = self.places.get(request.key) else {
+            return true;
+        };
+        self.sent += 1;
+        let slot = (self.hot_slots.get(self.phase))
+            .map_or(place.slot, |hot| hot.real_slot(place.slot, self.sent));
+        let master = usize::from(self.topology.owner(slot));
+        let (roles, requests) = (&self.roles[master], &mut self.requests[self.phase][master]);
+        let is_down = self.topology.is_down(master, request.at_ms);
+        // Replicas go on serving reads without their master, unless the whole cluster is down.
+        let node = if request.kind.is_read() && !roles.readers.is_empty() {
+            if is_down && self.topology.is_stopped(request.at_ms) {
+                return false;
+            }
+            roles.reader(requests.iter().sum::<u64>() as usize)
+        } else if is_down {
+            return false;
+        } else {
+            roles.master
+        };
+        requests[node] += 1;
+        true
     }
 }
 
@@ -69,13 +141,26 @@ impl SimulatedCache {
             Some(place) => place,
             None => cluster.add_key(request.key, request.slot, &mut self.masters),
         };
-        if cluster.topology.is_down(master, request.at_ms) {
-            // The timeline must reach the time of the request before that is counted.
+        if cluster.topology.has_outage(request.at_ms) {
+            // The timeline must reach the time of the request before a failure is counted.
             self.advance_to(request.at_ms);
-            self.fails(request);
+        }
+        if self.fails(request) {
             return;
         }
-        let own = Request { key, ..*request };
+        let mut own = Request { key, ..*request };
+        if request.kind == Kind::ReadAndFill {
+            self.on_master(master, |policy, cache| {
+                policy.pass_time(cache, request.at_ms)
+            });
+            let refill = Request {
+                kind: Kind::Write,
+                ..*request
+            };
+            if !self.masters[master].has(key) && self.fails(&refill) {
+                own.kind = Kind::Read;
+            }
+        }
         self.on_master(master, |policy, cache| policy.run(cache, &[own]));
     }
 
@@ -85,6 +170,7 @@ impl SimulatedCache {
         while let Some(cluster) = &mut self.cluster
             && let Some((at_ms, effects)) = cluster.topology.next_event(now_ms)
         {
+            cluster.assign_roles(&mut self.masters);
             for master in 0..self.masters.len() {
                 let at_ms = at_ms.max(self.masters[master].memory.now_ms);
                 self.on_master(master, |policy, cache| policy.pass_time(cache, at_ms));

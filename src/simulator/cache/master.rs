@@ -1,19 +1,22 @@
 //! One master of a simulated cache: an eviction policy and the keys that it keeps, without their values.
 
+use std::any::Any;
 use std::ops::{Add, Sub};
 
 use eviction::table::TunedPolicy;
 use eviction::{EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, UsePolicy};
 
+use super::replicated::Replicated;
 use super::tally::Tally;
 use crate::executor::Change;
 use crate::lifetimes::Lifetimes;
 use crate::memcached::{Room, Slabs};
 use crate::request::{AHEAD, Accesses, KEEP, Kind, NEVER, Request, ttl};
 use crate::server_policy::ServerPolicy;
-use crate::setting::{CacheSize, Policy};
+use crate::setting::{CacheSetting, CacheSize, Policy};
 use crate::steps::Writes;
 use crate::tables::Tables;
+use crate::topology::Roles;
 use cachebench_model::server_memory::TableOf;
 use cachebench_traffic::fates::{KeyFates, When};
 
@@ -100,7 +103,7 @@ pub(super) struct Cache<'a> {
 }
 
 /// An eviction policy that processes many requests in one call, so that the compiler can inline its functions into the loop.
-pub(super) trait Run: Send {
+pub(super) trait Run: Any + Send {
     fn run(&mut self, cache: &mut Cache<'_>, requests: &[Request]);
 
     fn has(&self, key: u32) -> bool;
@@ -125,7 +128,7 @@ pub(super) trait Run: Send {
     fn take(&mut self, cache: &mut Cache<'_>, key: u32) -> Option<Request>;
 }
 
-impl<P: SimulatedEviction> Run for P {
+impl<P: SimulatedEviction + Any> Run for P {
     fn run(&mut self, cache: &mut Cache<'_>, requests: &[Request]) {
         let room = cache.room_if_only_counting();
         for (place, request) in requests.iter().enumerate() {
@@ -221,7 +224,62 @@ impl UsePolicy for Boxed {
     }
 }
 
+/// Like [`Boxed`], for one node of a master with replicas.
+struct OfNode(u64);
+
+impl UsePolicy for OfNode {
+    type Output = Box<dyn SimulatedEviction>;
+
+    fn simulated(self, policy: impl SimulatedEviction + 'static) -> Self::Output {
+        Box::new(policy)
+    }
+
+    fn server(self, name: PolicyName, policy: Box<dyn EvictionPolicy>) -> Self::Output {
+        Box::new(ServerPolicy::new(name, policy, self.0))
+    }
+}
+
 impl Master {
+    /// Creates a master whose `replicas` have their own record of accesses. `None` for the optimal policy, which cannot decide request
+    /// by request.
+    pub(super) fn of(setting: CacheSetting, seed: u64, replicas: usize) -> Option<Self> {
+        let CacheSetting {
+            policy,
+            size,
+            parameters,
+        } = setting;
+        let mut master = match policy {
+            Policy::Eviction(policy) => Self::new(policy, size, &parameters, seed),
+            Policy::Script(script) => {
+                Self::with_policy(Box::new(script.start(size.room(), seed)), size)
+            }
+            Policy::Belady => return None,
+        };
+        if replicas > 0 && size.reported() != CacheSize::Unlimited {
+            let node = |number: usize| -> Option<Box<dyn SimulatedEviction>> {
+                let seed = seed.wrapping_add((number as u64) << 16);
+                match policy {
+                    Policy::Eviction(policy) => {
+                        Some(policy.create(&parameters, size.room(), OfNode(seed)))
+                    }
+                    Policy::Script(script) => Some(Box::new(script.start(size.room(), seed))),
+                    Policy::Belady => None,
+                }
+            };
+            let nodes = (0..=replicas).map(node).collect::<Option<_>>()?;
+            master.policy = Box::new(Replicated::new(nodes));
+        }
+        Some(master)
+    }
+
+    /// Does nothing unless the master was created with replicas.
+    pub(super) fn set_roles(&mut self, roles: &Roles) {
+        let policy: &mut dyn Any = self.policy.as_mut();
+        if let Some(replicated) = policy.downcast_mut::<Replicated>() {
+            replicated.roles.clone_from(roles);
+        }
+    }
+
     pub(super) fn new(
         policy: TunedPolicy,
         size: CacheSize,
@@ -234,7 +292,7 @@ impl Master {
         new
     }
 
-    pub(super) fn with_policy(policy: Box<dyn Run>, size: CacheSize) -> Self {
+    fn with_policy(policy: Box<dyn Run>, size: CacheSize) -> Self {
         let memory = Memory {
             size,
             evicts_afterwards: false,
@@ -445,9 +503,10 @@ impl Cache<'_> {
                 }
                 if policy.contains(request.key) {
                     policy.on_modify(request.key);
-                    match writes == Writes::OnlyTtl && self.memory.slabs.is_some() {
-                        true => self.set_ttl(policy, request),
-                        false => self.resize(policy, request),
+                    if writes == Writes::OnlyTtl && self.memory.slabs.is_some() {
+                        self.set_ttl(policy, request);
+                    } else {
+                        self.resize(policy, request);
                     }
                 } else {
                     self.insert(policy, request);
@@ -521,7 +580,7 @@ impl Cache<'_> {
         self.tally.counts.read_bytes += u64::from(request.value_bytes);
         if policy.contains(request.key) {
             self.tally.counts.hits += 1;
-            return policy.on_access(request.key);
+            return policy.on_read(request.key);
         }
         self.tally.counts.misses += 1;
         self.tally.counts.missed_bytes += u64::from(request.value_bytes);
@@ -564,9 +623,10 @@ impl Cache<'_> {
                 }
             } else if request.kind == Kind::ReadAndFill {
                 self.note_late_write(key);
-                match self.lacks_memory(policy, request.bytes) {
-                    true => self.refuse(policy, key),
-                    false => self.insert(policy, request),
+                if self.lacks_memory(policy, request.bytes) {
+                    self.refuse(policy, key);
+                } else {
+                    self.insert(policy, request);
                 }
             }
             return;
@@ -587,9 +647,10 @@ impl Cache<'_> {
                 self.access(policy, request);
                 policy.on_modify(key);
                 // In a real server, a TTL makes the key larger.
-                match self.memory.tables.is_some() && request.bytes > 0 {
-                    true => self.resize(policy, request),
-                    false => self.set_ttl(policy, request),
+                if self.memory.tables.is_some() && request.bytes > 0 {
+                    self.resize(policy, request);
+                } else {
+                    self.set_ttl(policy, request);
                 }
             }
             (Kind::Delete, true) => {
@@ -607,7 +668,13 @@ impl Cache<'_> {
 
     #[inline(always)]
     fn access(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
-        (0..request.accesses.of_existing_key()).for_each(|_| policy.on_access(request.key));
+        for _ in 0..request.accesses.of_existing_key() {
+            if request.kind.is_read() {
+                policy.on_read(request.key);
+            } else {
+                policy.on_access(request.key);
+            }
+        }
         if let Some(slabs) = &mut self.memory.slabs {
             slabs.read(request.key, self.memory.now_ms);
         }
@@ -628,10 +695,12 @@ impl Cache<'_> {
     fn insert(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
         let needed = self.memory.size.of(request.bytes);
         policy.on_miss(request.key, needed);
-        let has_room = match self.memory.evicts_afterwards {
-            _ if self.memory.slabs.is_some() => self.take_chunk(policy, request),
-            true => !self.memory.size.is_below(needed),
-            false => self.make_room(policy, needed),
+        let has_room = if self.memory.slabs.is_some() {
+            self.take_chunk(policy, request)
+        } else if self.memory.evicts_afterwards {
+            !self.memory.size.is_below(needed)
+        } else {
+            self.make_room(policy, needed)
         };
         if !has_room {
             return self.refuse(policy, request.key);
@@ -653,7 +722,9 @@ impl Cache<'_> {
         }
         self.note_peak();
         if request.accesses.of_new_key() > 0 && policy.contains(request.key) {
-            (0..request.accesses.of_new_key()).for_each(|_| policy.on_access(request.key));
+            for _ in 0..request.accesses.of_new_key() {
+                policy.on_access(request.key);
+            }
         }
     }
 

@@ -2,7 +2,11 @@
 
 mod cluster;
 mod master;
+mod replicated;
+mod stop_checks;
 mod tally;
+
+use std::collections::BTreeMap;
 
 use eviction::PolicyParameters;
 use eviction::table::TunedPolicy;
@@ -13,7 +17,8 @@ use super::lifetimes::{Cycle, Lifetimes};
 use super::memcached::Slabs;
 use super::refills::ReadBytes;
 use super::request::{Classify, Kind, Request};
-use super::setting::{CacheSetting, CacheSize, Policy};
+use super::scaled_plan::HotSlots;
+use super::setting::{CacheSetting, CacheSize};
 use super::timelines::Timelines;
 use super::topology::Topology;
 use cachebench_model::plan::Space;
@@ -25,6 +30,7 @@ use cachebench_traffic::survival::last_access::AccessTimes;
 use cachebench_verdicts::lru_clock::Turnover;
 use cluster::Cluster;
 use master::{Cache, Master, Occupancy, Run};
+pub(super) use stop_checks::StopChecks;
 use tally::Tally;
 
 /// A simulated cache with its eviction policy.
@@ -50,7 +56,7 @@ impl SimulatedCache {
 
     /// `None` for the optimal policy, which cannot decide request by request.
     pub(super) fn of(setting: CacheSetting, seed: u64) -> Option<Self> {
-        Some(Self::of_masters(vec![master_of(setting, seed)?], None))
+        Some(Self::of_masters(vec![Master::of(setting, seed, 0)?], None))
     }
 
     /// Like [`Self::of`], with the same `setting` for each master of `topology`.
@@ -59,8 +65,13 @@ impl SimulatedCache {
         seed: u64,
         topology: Topology,
     ) -> Option<Self> {
-        let masters = (0..topology.masters() as u64)
-            .map(|number| master_of(setting, seed.wrapping_add(number)));
+        let masters = (0..topology.masters() as u64).map(|number| {
+            Master::of(
+                setting,
+                seed.wrapping_add(number),
+                topology.replicas_with_own_accesses,
+            )
+        });
         let masters = masters.collect::<Option<_>>()?;
         Some(Self::of_masters(
             masters,
@@ -86,6 +97,24 @@ impl SimulatedCache {
 
     pub(super) fn with_fates(mut self, fates: Option<KeyFates>) -> Self {
         self.tally.fates = fates.map(Box::new);
+        self
+    }
+
+    pub(super) fn with_stop_checks(mut self, checks: Option<StopChecks>) -> Self {
+        self.tally.stop_checks = checks.map(Box::new);
+        self
+    }
+
+    /// The index of the phase in which `stop_if` would have ended a run, and the words for that.
+    pub(super) fn crossed_limit(&self) -> Option<&(usize, String)> {
+        self.tally.stop_checks.as_ref()?.crossed.as_ref()
+    }
+
+    /// `by_phase` is empty unless the plan is scaled down.
+    pub(super) fn with_hot_slots(mut self, by_phase: &[HotSlots]) -> Self {
+        if let Some(cluster) = &mut self.cluster {
+            cluster.hot_slots = by_phase.to_vec();
+        }
         self
     }
 
@@ -138,6 +167,11 @@ impl SimulatedCache {
 
     pub(super) fn topology(&self) -> Option<&Topology> {
         Some(&self.cluster.as_ref()?.topology)
+    }
+
+    /// The requests that each node has got in a phase, by the node's name. Empty for a single master.
+    pub(super) fn requests_by_node(&self, phase: usize) -> BTreeMap<String, u64> {
+        (self.cluster.as_ref()).map_or_default(|cluster| cluster.requests_by_node(phase))
     }
 
     /// Learns the databases, the slots and the patterns of new keys, before their first requests.
@@ -227,7 +261,7 @@ impl SimulatedCache {
     /// Begins or continues a turn of a phase that started at `began_ms`.
     pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
         if let Some(cluster) = &mut self.cluster {
-            cluster.topology.enter(phase, began_ms);
+            cluster.enter(phase, began_ms, &mut self.masters);
         }
         let (now_ms, occupancy) = (self.now_ms(), self.occupancy());
         self.tally.enter(phase, began_ms);
@@ -323,18 +357,6 @@ impl SimulatedCache {
     }
 }
 
-fn master_of(setting: CacheSetting, seed: u64) -> Option<Master> {
-    let size = setting.size;
-    match setting.policy {
-        Policy::Eviction(policy) => Some(Master::new(policy, size, &setting.parameters, seed)),
-        Policy::Script(script) => Some(Master::with_policy(
-            Box::new(script.start(size.room(), seed)),
-            size,
-        )),
-        Policy::Belady => None,
-    }
-}
-
 impl Holder for SimulatedCache {
     #[inline]
     fn has(&self, key: u32) -> bool {
@@ -369,10 +391,7 @@ impl Holder for SimulatedCache {
 
     #[inline]
     fn fails(&mut self, request: &Request) -> bool {
-        let is_down = self
-            .cluster
-            .as_ref()
-            .is_some_and(|cluster| cluster.is_down(request));
+        let is_down = (self.cluster.as_mut()).is_some_and(|cluster| !cluster.send(request));
         if is_down {
             self.tally.counts.failed += 1;
             self.tally.counts.failed_reads += u64::from(request.kind.is_read());

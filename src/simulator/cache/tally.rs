@@ -1,6 +1,7 @@
 //! What a simulated cache counts and records, for all its masters together. Keys have the numbers of the simulation here.
 
 use super::master::Occupancy;
+use super::stop_checks::StopChecks;
 use crate::counts::Counts;
 use crate::late_writes::LateWrites;
 use crate::refills::ReadBytes;
@@ -15,6 +16,7 @@ pub(super) struct Tally {
     /// The hits, misses, evictions and other events. The masters know the number of keys and their memory.
     pub(super) counts: Counts,
     pub(super) timelines: Timelines,
+    pub(super) stop_checks: Option<Box<StopChecks>>,
     /// The accesses to each key, if the survival of keys is reported.
     pub(super) accesses: Option<AccessTimes>,
     /// The index of the phase from which on reads no longer mark keys as read.
@@ -43,6 +45,9 @@ impl Tally {
 
     pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
         self.timelines.enter(phase, began_ms);
+        if let Some(checks) = &mut self.stop_checks {
+            checks.enter(phase, began_ms, &self.counts);
+        }
         if let Some(accesses) = &mut self.accesses {
             accesses.has_flood_begun |= self.first_flood == Some(phase);
         }
@@ -55,11 +60,17 @@ impl Tally {
     pub(super) fn end_step(&mut self, now_ms: u64, occupancy: Occupancy) {
         let state = Some(self.state(occupancy));
         self.timelines.count(now_ms, &self.counts, state);
+        if let Some(checks) = &mut self.stop_checks {
+            checks.check_if_due(now_ms, &self.counts);
+        }
     }
 
     pub(super) fn end_turn(&mut self, phase: usize, now_ms: u64, occupancy: Occupancy) {
         let state = Some(self.state(occupancy));
         self.timelines.end_turn(now_ms, &self.counts, state);
+        if let Some(checks) = &mut self.stop_checks {
+            checks.check(now_ms, &self.counts);
+        }
         if phase >= self.reads_by_space.len() {
             self.reads_by_space
                 .resize(phase + 1, vec![Reads::default(); self.spaces.len()]);

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use cachebench_model::plan::{Plan, SizeDistribution, Values};
+use cachebench_model::plan::{Plan, SizeDistribution, Space, Values};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traffic::ValueGenerator;
 
@@ -15,6 +15,21 @@ const ERROR_MAX: f64 = 0.02;
 const COUNTED_MAX: u64 = 1 << 19;
 /// Allocators round sizes up in steps, so the sizes are corrected several times.
 const CORRECTIONS: usize = 6;
+
+/// A key space whose values take more than this share of a cache decides how much room the other keys have.
+const NOTABLE_MEMORY: f64 = 0.05;
+/// It needs so many simulated keys. With fewer, each gets far fewer requests than a real key, and the steps of the allocator show.
+const NOTABLE_KEYS_MIN: f64 = 4.0;
+
+/// Returns the key space that needs the largest share of its keys in a cache of so many `bytes`, and that share.
+pub(super) fn most_demanding(plan: &Plan, bytes: u64) -> Option<(&Space, f64)> {
+    let count = |space: &Space| (space.keys.end - space.keys.start) as f64;
+    let few = (plan.keys.spaces.iter()).filter(|space| count(space) <= COUNTED_MAX as f64);
+    let notable =
+        few.filter(|space| value_bytes(plan, &space.keys, None) > NOTABLE_MEMORY * bytes as f64);
+    let fewest = notable.min_by_key(|space| space.keys.end - space.keys.start)?;
+    Some((fewest, (NOTABLE_KEYS_MIN / count(fewest)).min(1.0)))
+}
 
 /// `plan` has this `share` of the keys of `full`.
 pub(super) fn even_out(plan: &mut Plan, full: &Plan, share: f64, server: Option<ServerMemory>) {

@@ -6,18 +6,20 @@
 
 mod down;
 mod few_keys;
+mod hot_slots;
 mod peak;
 #[cfg(test)]
 mod tests;
 mod up;
 
 pub(super) use down::plan as down;
+pub(super) use hot_slots::HotSlots;
 pub(super) use up::repetition as up;
 
 use super::key_forms::KeyForms;
 use super::timing::planned_requests;
 use super::variants::capacity;
-use super::{CacheSetting, bytes_of, reading};
+use super::{CacheSetting, CacheSize, bytes_of, reading};
 use cachebench_model::plan::following::SurvivalSource;
 use cachebench_model::plan::{Load, Plan, Rate, Space};
 use cachebench_model::stats::format;
@@ -169,5 +171,29 @@ fn least_share(plan: &Plan, settings: &[CacheSetting]) -> f64 {
         .filter_map(|limit| nominal_rate::usual_keys_in(plan, limit))
         .min();
     let needed = CACHED_KEYS_MIN * plan.masters() as f64 / cached.unwrap_or(plan.keys.count) as f64;
-    needed.log2().ceil().exp2()
+    let for_few_keys = most_demanding(plan, settings).map_or(0.0, |(_, share)| share);
+    needed.max(for_few_keys).log2().ceil().exp2()
+}
+
+/// The key space with few large keys that needs the largest share in any of these caches, and that share.
+fn most_demanding<'a>(plan: &'a Plan, settings: &[CacheSetting]) -> Option<(&'a Space, f64)> {
+    let limits = settings
+        .iter()
+        .filter_map(|setting| match setting.size.reported() {
+            CacheSize::Bytes { bytes, .. } => Some(bytes),
+            CacheSize::Keys(_) | CacheSize::Unlimited => None,
+        });
+    few_keys::most_demanding(plan, limits.min()?)
+}
+
+/// Checks a `share` that the user has chosen. The error is a message for the user.
+pub fn check_share(plan: &Plan, settings: &[CacheSetting], share: f64) -> Result<(), String> {
+    match most_demanding(plan, settings) {
+        Some((space, least)) if share < least && applies(plan) => Err(format!(
+            "--sample leaves too few keys of `{}`, which take much of the cache; leave it out, or write --sample {}% or more",
+            space.name,
+            (100.0 * least).ceil()
+        )),
+        _ => Ok(()),
+    }
 }

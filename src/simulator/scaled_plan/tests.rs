@@ -115,3 +115,25 @@ fn a_few_large_keys_have_their_memory_at_any_share() {
         assert_near(memory(share), all, 0.06 * all);
     }
 }
+
+/// The 20 large keys take two thirds of the cache, so they decide how many of the others fit.
+#[test]
+fn few_large_keys_in_a_full_cache_keep_their_room() {
+    let yaml = "keys: { small: { count: 200k, values: 100b, weight: 99 }, big: { count: 20, values: 1mb, weight: 1 } }\n\
+                capacity: 32mb\nphases: [ read: { name: day, keys: uniform, on_miss: set, rate: 10k/s, for: 40s } ]";
+    let (plan, settings) = caches(yaml);
+    assert!(
+        check_share(&plan, &settings, 0.01)
+            .unwrap_err()
+            .contains("--sample 20%")
+    );
+    let share = least_share(&plan, &settings);
+    let [whole, scaled] = [1.0, share].map(|share| simulated(yaml, share));
+    let hit_ratio = Scope::phase("day").metric(PhaseMeasure::HitRatio);
+    assert_eq!(share, 0.25);
+    assert_near(
+        hit_ratio.value(&scaled),
+        hit_ratio.value(&whole).unwrap(),
+        0.02,
+    );
+}

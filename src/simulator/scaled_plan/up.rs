@@ -65,6 +65,12 @@ fn of_phase<'a>(
         &mut phase.missing_fields,
     ]);
     counts.extend(phase.errors.values_mut());
+    counts.extend(
+        phase
+            .cluster
+            .iter_mut()
+            .flat_map(|cluster| cluster.requests_by_node.values_mut()),
+    );
     for Reads { hits, misses } in phase
         .reads_by_space
         .values_mut()

@@ -2,12 +2,13 @@
 //!
 //! The times are those of a cluster and of Sentinels that nothing else disturbs.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use super::error::SimulateError;
 use super::timing::milliseconds;
-use cachebench_model::plan::{ClusterAction, ClusterNode, Event, Plan, Resize, Servers};
+use cachebench_model::plan::{ClusterAction, ClusterNode, Event, Plan, ReadFrom, Resize, Servers};
 use cachebench_model::recording::outages::{Outages, ShardOutage};
 use cachebench_model::recording::records::EventRecord;
 use cachebench_traffic::ring::Ring;
@@ -73,7 +74,7 @@ fn is_redis_cluster(plan: &Plan) -> bool {
 
 /// Whether one master cannot stand for the servers of `plan`.
 pub(super) fn is_needed(plan: &Plan) -> bool {
-    plan.masters() > 1 || !plan.events.is_empty()
+    plan.masters() > 1 || !plan.events.is_empty() || plan.reads_from_replicas()
 }
 
 /// Returns an error if `plan` has events for nodes that only its running servers know.
@@ -94,6 +95,27 @@ pub(super) enum Effect {
     Emptied(usize),
     /// Some slots have another master now. A cluster moves their keys too, and a client that shards does not.
     SlotsMoved { with_keys: bool },
+}
+
+/// What the nodes of a shard do in a phase. They are numbered as in [`Shard`].
+#[derive(Clone, Default)]
+pub(super) struct Roles {
+    /// The node that takes the writes and evicts, or will when the running failover has ended.
+    pub(super) master: usize,
+    /// The nodes that take the reads in turn; empty if the master takes all.
+    pub(super) readers: Vec<usize>,
+}
+
+impl Roles {
+    /// The node that takes the read with this number.
+    #[inline]
+    pub(super) fn reader(&self, number: usize) -> usize {
+        if self.readers.is_empty() {
+            self.master
+        } else {
+            self.readers[number % self.readers.len()]
+        }
+    }
 }
 
 /// A master with its replicas, which are the nodes from 1 on.
@@ -117,6 +139,10 @@ pub(super) struct Topology {
     /// Present if clients divide the keys among the servers.
     ring: Option<Ring>,
     is_cluster: bool,
+    /// Where the reads of each phase go.
+    read_from: Vec<ReadFrom>,
+    /// The number of replicas of a master, or 0 if it cannot matter which reads they have seen.
+    pub(super) replicas_with_own_accesses: usize,
     failover_ms: Option<u64>,
     restart_ms: u64,
     /// The time after which a cluster refuses all requests for lack of one master, if it does.
@@ -127,10 +153,12 @@ pub(super) struct Topology {
     later: Vec<Event>,
     /// When the running phases began, and their events with their times, the next one last.
     began_ms: u64,
-    due: Vec<(u64, ClusterAction)>,
+    due: Vec<(u64, Event)>,
     /// The events that have happened, and those that were due only after the end of their phase.
     pub(super) happened: Vec<EventRecord>,
     missed: Vec<ClusterAction>,
+    /// For each phase whose events have moved slots, the masters of all slots before and after them.
+    moves: BTreeMap<usize, [Vec<u16>; 2]>,
     /// The times in which a master with this index was down.
     outages: Vec<(usize, Range<u64>)>,
 }
@@ -166,6 +194,15 @@ impl Topology {
             shards: (1..=count).map(shard).collect(),
             ring: None,
             is_cluster,
+            read_from: (plan.phases.iter())
+                .map(|phase| phase.load().map_or_default(|load| load.read_from))
+                .collect(),
+            replicas_with_own_accesses: if plan.events.is_empty() && !plan.reads_from_replicas() {
+                0
+            } else {
+                replicas(plan)
+            },
+            moves: BTreeMap::new(),
             failover_ms: failover_time(plan).map(milliseconds),
             restart_ms: milliseconds(restart_time(plan)),
             cluster_down_ms: if needs_all_slots {
@@ -181,25 +218,71 @@ impl Topology {
             missed: Vec::new(),
             outages: Vec::new(),
         };
-        if let Servers::Sharded(sharding) = plan.deployment().servers {
-            let all = Ring::new(
-                sharding,
-                (1..=count)
-                    .map(|number| format!("server{number}"))
-                    .collect(),
-            );
-            topology.use_ring(
-                absent
-                    .iter()
-                    .fold(all, |ring, server| ring.with(*server as u16 - 1, false)),
+        topology.divide_slots(&plan.deployment().servers, &absent);
+        topology
+    }
+
+    /// Gives each slot its first master. The servers with the `absent` numbers are added later.
+    fn divide_slots(&mut self, servers: &Servers, absent: &[u32]) {
+        if let Servers::Sharded(sharding) = *servers {
+            let names = (1..=self.masters()).map(|number| format!("server{number}"));
+            let all = Ring::new(sharding, names.collect());
+            self.use_ring(
+                (absent.iter()).fold(all, |ring, server| ring.with(*server as u16 - 1, false)),
             );
         } else {
-            let members = topology.members();
-            topology.owners = (0..SLOTS)
+            let members = self.members();
+            self.owners = (0..SLOTS)
                 .map(|slot| members[even_owner(slot, members.len())])
                 .collect();
         }
-        topology
+    }
+
+    /// The number of nodes in the shard of a master.
+    pub(super) fn nodes(&self, master: usize) -> usize {
+        self.shards[master].is_alive.len()
+    }
+
+    /// The name of a `node` in the shard of a master, by the role that it had at the start.
+    pub(super) fn name(&self, master: usize, node: usize) -> String {
+        let number = master as u32 + 1;
+        match node {
+            0 => self.worded(&ClusterNode::Master(number)),
+            1 => ClusterNode::Replica(number).to_string(),
+            _ => format!("{}.{node}", ClusterNode::Replica(number)),
+        }
+    }
+
+    pub(super) fn roles(&self, master: usize, phase: usize) -> Roles {
+        let Shard {
+            is_alive, serving, ..
+        } = &self.shards[master];
+        let alive = || (0..is_alive.len()).filter(|node| is_alive[*node]);
+        let readers = match self.read_from[phase] {
+            ReadFrom::Masters => Vec::new(),
+            ReadFrom::Replicas => alive().filter(|node| node != serving).collect(),
+            ReadFrom::Any => alive().collect(),
+        };
+        Roles {
+            master: if is_alive[*serving] {
+                *serving
+            } else {
+                alive().next().unwrap_or(*serving)
+            },
+            readers,
+        }
+    }
+
+    /// Tells for each slot whether the events of a phase have given it to another master; `None` if none of them moves slots.
+    pub(super) fn moved_slots(&self, phase: usize) -> Option<Vec<bool>> {
+        let [before, after] = self.moves.get(&phase)?;
+        Some(
+            before
+                .iter()
+                .zip(after)
+                .map(|(old, new)| old != new)
+                .collect(),
+        )
     }
 
     pub(super) fn masters(&self) -> usize {
@@ -225,35 +308,40 @@ impl Topology {
         self.owners[usize::from(slot)]
     }
 
+    /// Whether any master may be down.
+    #[inline]
+    pub(super) fn has_outage(&self, now_ms: u64) -> bool {
+        now_ms < self.down_until_ms
+    }
+
     #[inline]
     pub(super) fn is_down(&self, master: usize, now_ms: u64) -> bool {
-        if now_ms >= self.down_until_ms {
+        self.has_outage(now_ms)
+            && (self.shards[master].down_ms.contains(&now_ms) || self.is_stopped(now_ms))
+    }
+
+    /// Whether the cluster refuses all requests for lack of one master.
+    pub(super) fn is_stopped(&self, now_ms: u64) -> bool {
+        let Some(after_ms) = self.cluster_down_ms else {
             return false;
-        }
-        let stops_cluster = |shard: &Shard| {
-            shard.is_marked
-                && self.cluster_down_ms.is_some_and(|after_ms| {
-                    (shard.down_ms.start + after_ms..shard.down_ms.end).contains(&now_ms)
-                })
         };
-        self.shards[master].down_ms.contains(&now_ms)
-            || self
-                .shards
-                .iter()
-                .filter(|shard| shard.is_member)
-                .any(stops_cluster)
+        self.shards.iter().any(|shard| {
+            shard.is_member
+                && shard.is_marked
+                && (shard.down_ms.start + after_ms..shard.down_ms.end).contains(&now_ms)
+        })
     }
 
     /// Begins or continues a phase that started at `began_ms`.
     pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
         if std::mem::replace(&mut self.began_ms, began_ms) != began_ms {
             self.missed
-                .extend(self.due.drain(..).rev().map(|(_, action)| action));
+                .extend(self.due.drain(..).rev().map(|(_, event)| event.deed));
         }
         for event in self.later.extract_if(.., |event| event.phase == phase) {
             let at_ms = began_ms.saturating_add(milliseconds(event.at));
             let place = self.due.partition_point(|(other_ms, _)| *other_ms > at_ms);
-            self.due.insert(place, (at_ms, event.deed));
+            self.due.insert(place, (at_ms, event));
         }
     }
 
@@ -261,14 +349,26 @@ impl Topology {
     pub(super) fn missed(&self) -> impl Iterator<Item = &ClusterAction> {
         self.missed
             .iter()
-            .chain(self.due.iter().rev().map(|(_, action)| action))
+            .chain(self.due.iter().rev().map(|(_, event)| &event.deed))
     }
 
     /// Lets the next event happen if it is due by `now_ms`, and returns its time and its effects.
     #[inline]
     pub(super) fn next_event(&mut self, now_ms: u64) -> Option<(u64, Vec<Effect>)> {
-        let (at_ms, action) = self.due.pop_if(|(at_ms, _)| *at_ms <= now_ms)?;
-        Some((at_ms, self.perform(&action, at_ms)))
+        let (at_ms, event) = self.due.pop_if(|(at_ms, _)| *at_ms <= now_ms)?;
+        let before = self.owners.clone();
+        let effects = self.perform(&event.deed, at_ms);
+        if matches!(
+            event.deed,
+            ClusterAction::MigrateSlots(_) | ClusterAction::Resize(_)
+        ) {
+            let [_, after] = self
+                .moves
+                .entry(event.phase)
+                .or_insert([before, Vec::new()]);
+            after.clone_from(&self.owners);
+        }
+        Some((at_ms, effects))
     }
 
     #[cold]
@@ -420,7 +520,12 @@ impl Topology {
             }
             _ => {
                 shard.down_ms = began_ms..u64::MAX;
-                vec![Effect::Emptied(master)]
+                let is_still_read = shard.is_alive.contains(&true)
+                    && self
+                        .read_from
+                        .iter()
+                        .any(|nodes| *nodes != ReadFrom::Masters);
+                Vec::from_iter((!is_still_read).then_some(Effect::Emptied(master)))
             }
         }
     }

@@ -10,9 +10,7 @@ const CLUSTER: &str = "embedded-cluster: { masters: 3 }";
 const READS: &str = "keys: uniform, on_miss: set, rate: 3000/s, for: 8s";
 
 fn simulated(yaml: &str) -> Recording {
-    let experiment = cachebench_workload::parse(yaml).unwrap();
-    let settings = variants::of_workload(&experiment, Some(ServerMemory::USUAL)).unwrap();
-    simulate(&experiment, &Traces::default(), &settings, 1.0, Vec::new()).unwrap()
+    scaled(yaml, 1.0)
 }
 
 fn last_phase(recording: &Recording) -> PhaseRecord {
@@ -187,4 +185,99 @@ fn random_arrivals_have_peaks_and_parallel_phases_add_up() {
     )));
     assert_near(day.peak_misses.unwrap().count, 400.0, 0.01);
     assert_eq!((day.misses, day.parallel_misses), (1000, 1500));
+}
+
+fn scaled(yaml: &str, share: f64) -> Recording {
+    let experiment = cachebench_workload::parse(yaml).unwrap();
+    let settings = variants::of_workload(&experiment, Some(ServerMemory::USUAL)).unwrap();
+    simulate(
+        &experiment,
+        &Traces::default(),
+        &settings,
+        share,
+        Vec::new(),
+    )
+    .unwrap()
+}
+
+/// The hottest simulated key has most of the requests, whereas the real ones spread over all masters.
+#[test]
+fn a_scaled_down_cluster_loads_its_masters_like_the_whole_one() {
+    let yaml = format!(
+        "target: {{ {CLUSTER} }}\nkeys: 300k\n\
+         phases: [ read: {{ name: day, keys: {{ zipfian: 1.2 }}, on_miss: set, rate: 50k/s, for: 8s }} ]\n\
+         events: [ {{ phase: day, at: 2s, kill: master 1 }} ]"
+    );
+    let [whole, part] = [1.0, 1.0 / 32.0].map(|share| last_phase(&scaled(&yaml, share)));
+    assert_near(failed(&part), failed(&whole) as f64, 0.08);
+    let [whole, part] = [whole, part].map(|phase| phase.cluster.unwrap().busiest_share().unwrap());
+    assert!((whole - part).abs() < 0.03, "{part} for {whole}");
+}
+
+#[test]
+fn a_fourth_master_takes_a_quarter_of_the_keys() {
+    let phase = day(CLUSTER, &reads(), &["at: 1s, add: master 4"]);
+    let moved = phase.moved_keys.unwrap();
+    assert_near(moved.some, 0.25 * moved.all as f64, 0.03);
+    assert_eq!(phase.cluster.unwrap().requests_by_node.len(), 4);
+}
+
+/// About 350 keys fit. The 100 oldest are read, and a flood then displaces either them or some of the 200 that were not read.
+#[test]
+fn a_node_evicts_by_the_reads_that_it_has_served() {
+    let hits = |read_from: &str, events: &str| {
+        let yaml = format!(
+            "target: {{ embedded-cluster: {{ masters: 1, replicas: 1 }} }}\nkeys: 500\nvalues: 100kb\ncapacity: 40mb\npolicy: allkeys-lru-exact\n\
+             phases: [ save: {{ keys: 0..300 }}, read: {{ keys: 0..100, read_from: {read_from} }}, flood: {{ keys: 300..500 }}, \
+             read: {{ name: after, keys: 0..100 }} ]\nevents: [ {events} ]"
+        );
+        last_phase(&simulated(&yaml)).hits
+    };
+    let failover = "{ phase: flood, at: 0s, failover: replica 1 }";
+    assert_eq!([hits("masters", ""), hits("masters", failover)], [100, 0]);
+    assert_eq!([hits("replicas", ""), hits("replicas", failover)], [0, 100]);
+}
+
+#[test]
+fn replicas_serve_reads_while_their_master_is_down() {
+    let target = "embedded-cluster: { masters: 3, replicas: 1 }";
+    let phase = format!("read: {{ name: day, read_from: replicas, {READS} }}");
+    let phase = day(target, &phase, &["at: 1s, kill: master 1"]);
+    assert_eq!((failed(&phase), phase.hits), (0, 24_000));
+}
+
+/// Uniform reads of 3,000 keys hit about as often as the share of the keys that fit, and Belady's choice far more often.
+#[test]
+fn the_optimal_policy_has_only_the_room_of_the_master_with_the_keys() {
+    let hits = |target: &str, keys: u64| {
+        let yaml = format!(
+            "target: {{ {target} }}\nkeys: {{ name: '{{acme}}:{{i}}', count: 3k }}\nphases: [ read: {{ {READS} }} ]"
+        );
+        let mut experiment = cachebench_workload::parse(&yaml).unwrap();
+        let (traces, size) = (Traces::default(), crate::CacheSize::Keys(keys));
+        let settings = variants::choose(
+            &mut experiment,
+            &traces,
+            None,
+            &[crate::Policy::Belady],
+            &[size],
+            1.0,
+        )
+        .unwrap();
+        last_phase(&simulate(&experiment, &traces, &settings, 1.0, Vec::new()).unwrap()).hits
+    };
+    assert_eq!(hits(CLUSTER, 900), hits("embedded: {}", 300));
+}
+
+#[test]
+fn a_master_that_never_comes_back_fails_an_expectation_about_its_recovery() {
+    let recording = simulated(&format!(
+        "target: {{ {CLUSTER} }}\nkeys: 3k\nphases: [ {} ]\nevents: [ {{ phase: day, at: 1s, kill: master 1 }} ]\n\
+         expect: [ day.recovery < 5s ]",
+        reads()
+    ));
+    assert_eq!(
+        Vec::from_iter(recording.expectations.iter().map(|verdict| verdict.held)),
+        [false]
+    );
 }

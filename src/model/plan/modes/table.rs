@@ -13,7 +13,7 @@ const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
 }
 
 const BY_FIRST: Decision = As("part 1 does it for all parts");
-const BY_MASTER: Decision = As("each master has its own keys and memory; `belady` and `--steady` take all masters for one cache");
+const BY_MASTER: Decision = As("each master has its own keys and memory");
 const RANDOM_SIZES: Decision =
     No("because only a run orders the sizes; remove it, or use `cachebench run`");
 const MERGED: Decision = As("the requests are merged by time");
@@ -28,7 +28,7 @@ const NO_SERVER: Decision = Same("no server is contacted");
 const NO_SPEED: Decision = Same("there are no connections and no latencies");
 const ONLY_TRAFFIC: Decision = Same("only the traffic is taken from the workload");
 const NO_KEYS: Decision = Same("messages use no keys");
-const NO_LAG: Decision = Same("replicas hold the keys of their master, and only its backlog counts");
+const NO_LAG: Decision = As("replicas have no lag, and each node knows only the reads that it has served");
 const SAME_SIZES: Decision = Same("only the sizes of values count");
 const OWN_CLOCK: Decision =
     Same("it belongs to the embedded server, which another target replaces");
@@ -494,7 +494,7 @@ pub(super) const STOP_IF: Setting = row(
     At::Target,
     [
         No("whose time slices are too short to judge a limit; remove it with --set 'stop_if=[]'"),
-        As("it is judged like `expect`, at the end of each phase"),
+        As("it is checked in simulated time, and the simulation goes on to its end; without an `application`, only errors, misses and hit ratios are known"),
         ONLY_TRAFFIC,
         No("because each part sees only its own requests; write the limits in `expect`"),
         As("for all phases except the search"),
