@@ -57,7 +57,7 @@ pub fn choose(
             if !policies.is_empty() {
                 sizes.push(size(Capacity::Bytes(UNLIMITED_BYTES), server));
             }
-        } else if plan.expect.is_empty() && plan.events.is_empty() {
+        } else if plan.expect.is_empty() && plan.stop_if.is_empty() && plan.events.is_empty() {
             sizes = sizes_of(count_keys(plan, traces, share)?);
         }
     }

@@ -78,7 +78,8 @@ pub(super) fn all(run: &Run<'_>, findings: &[Finding]) -> Vec<String> {
 }
 
 fn ended_early(run: &Run<'_>) -> Option<String> {
-    if run.is_complete() {
+    // A simulation goes on after a failure.
+    if run.is_complete() || run.basis == Basis::Simulated {
         return None;
     }
     let last = &phases::measured(run.plan).last()?.name;
