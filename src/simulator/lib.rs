@@ -191,13 +191,8 @@ fn run(
     let spaces = has_spaces.then_some(&plan.keys.spaces[..]);
     let rates = full.plans().map(|plan| closed_loop_rate(plan) * scale);
     let rates: Vec<_> = rates.collect();
-    let hot_slots = if scale < 1.0 && experiment.plans().any(topology::is_needed) {
-        HotSlots::of_phases(full.first(), plan, traces)
-    } else {
-        Vec::new()
-    };
     let mut passes = Passes {
-        hot_slots: &hot_slots,
+        hot_slots: &HotSlots::of_phases(full.first(), experiment, traces),
         experiment,
         traces,
         settings: &miniatures,
@@ -234,9 +229,23 @@ fn run(
     add_warnings(&mut recording, &passes, settings, results);
     if let Some((variant, phase, words)) = crossed {
         let label = &experiment.variants[variant].label;
-        stop_if::fail_simulation(&mut recording, label, &plan.phases[phase].name, &words);
+        stop_if::fail_simulation(
+            &mut recording,
+            label,
+            &with_parallel_phases(plan, phase),
+            &words,
+        );
     }
     without_small_samples(recording, settings, KeySampling::new(share))
+}
+
+/// The names of the phase with the index `first` and of those that run beside it.
+fn with_parallel_phases(plan: &Plan, first: usize) -> String {
+    let beside = plan.phases[first + 1..]
+        .iter()
+        .take_while(|phase| phase.beside);
+    let phases = std::iter::once(&plan.phases[first]).chain(beside);
+    Vec::from_iter(phases.map(|phase| phase.name.as_str())).join(" + ")
 }
 
 /// Names what the last repetition of `passes` has left out.

@@ -1,7 +1,7 @@
 //! The masters of a shared cache, for a caller that decides request by request what to send.
 
 use super::topology;
-pub use super::topology::{failover_time, restart_time};
+pub use super::topology::{failover_time, restart_time, stop_time};
 
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::cache_timeline::CacheState;

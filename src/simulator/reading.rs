@@ -18,6 +18,11 @@ pub(super) fn executes(plan: &Plan, is_in_bytes: bool) -> bool {
     if has_log(plan) || has_written_conditions(plan, &KeyForms::of(plan)) {
         return true;
     }
+    // A request with several keys fails as a whole if the master of one of them is down.
+    let mut operations = plan.loads().flat_map(|load| &load.operations);
+    if !plan.events.is_empty() && operations.any(|operation| operation.keys() > 1) {
+        return true;
+    }
     let omissions = KeyEffects::of(plan, None).omissions;
     omissions.conditions || omissions.partial_reads || is_in_bytes && omissions.growth
 }

@@ -426,10 +426,10 @@ pub(super) fn repetition(
         fates,
         ..Repetition::default()
     };
-    scaled_plan::up(&mut repetition, plan, empty);
     if let Some(cache) = cache {
         add_events(&mut repetition, cache);
     }
+    scaled_plan::up(&mut repetition, plan, empty);
     forget_seconds(&mut repetition);
     repetition
 }

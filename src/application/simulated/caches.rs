@@ -44,6 +44,8 @@ pub(super) struct Caches<'a> {
     shared: Vec<Cached>,
     /// Events stop only the first master.
     down_until_ns: u64,
+    /// From this time until `down_until_ns`, the other masters of a cluster refuse their requests too.
+    all_down_ns: u64,
     /// Empty without local caches.
     local: Vec<RecentPages<u32, Cached>>,
     shared_lifetime: Lifetime,
@@ -78,6 +80,7 @@ impl<'a> Caches<'a> {
             masters: masters.map_err(|error| error.to_string())?,
             shared: Vec::new(),
             down_until_ns: 0,
+            all_down_ns: u64::MAX,
             local: (0..servers)
                 .map(|_| RecentPages::new(settings.local.capacity))
                 .collect(),
@@ -110,7 +113,8 @@ impl<'a> Caches<'a> {
     #[inline]
     pub(super) fn is_shared(&self, key: u32, now_ns: u64) -> bool {
         !self.masters.is_empty()
-            && (now_ns >= self.down_until_ns || self.shared[key as usize].master > 0)
+            && (now_ns >= self.down_until_ns
+                || self.shared[key as usize].master > 0 && now_ns < self.all_down_ns)
     }
 
     #[inline]
@@ -239,6 +243,8 @@ impl<'a> Caches<'a> {
     pub(super) fn kill(&mut self, now_ns: u64) {
         self.down_until_ns =
             masters::failover_time(self.plan).map_or(u64::MAX, |time| now_ns + nanoseconds(time));
+        self.all_down_ns =
+            masters::stop_time(self.plan).map_or(u64::MAX, |time| now_ns + nanoseconds(time));
         if self.down_until_ns == u64::MAX {
             self.empty(0);
         }
@@ -248,6 +254,10 @@ impl<'a> Caches<'a> {
     pub(super) fn restart(&mut self, now_ns: u64) {
         if now_ns < self.down_until_ns {
             self.empty(0);
+            // A node that answers again in time is never marked as failed.
+            if now_ns < self.all_down_ns {
+                self.all_down_ns = u64::MAX;
+            }
             self.down_until_ns = now_ns + nanoseconds(masters::restart_time(self.plan));
         }
     }

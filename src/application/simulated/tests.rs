@@ -195,3 +195,19 @@ fn the_pages_of_the_shop_have_the_assumed_size() {
         .sum();
     assert_near(bytes as u64 / 200, database::SHOP_PAGE_BYTES as f64, 0.05);
 }
+
+/// 500 views a second ask the database for a third of the pages during 1.3 s, and for all of them during the 0.9 s until the failover.
+#[test]
+fn a_cluster_without_one_master_serves_no_pages_after_the_node_timeout() {
+    let misses = |coverage: &str| {
+        let (result, _) = simulate(&format!(
+            "keys: 300\napplication: {{ servers: 2, ttl: 1h, cache: distributed }}\norigin: {{ fixed: {{ page_time: 1ms, connections: 4 }} }}\n\
+             target: {{ embedded-cluster: {{ masters: 3, replicas: 1, cluster-node-timeout: 1000, cluster-require-full-coverage: '{coverage}' }} }}\n\
+             phases: [ read: {{ name: warm, keys: all }}, read: {{ name: sale, keys: uniform, rate: 500/s, for: 4s }} ]\n\
+             events: [ {{ phase: sale, at: 1s, kill: cache }} ]"
+        ));
+        result.measured.counts.misses
+    };
+    assert_near(misses("yes"), 500.0 * (1.3 / 3.0 + 0.9), 0.1);
+    assert_near(misses("no"), 500.0 * 2.2 / 3.0, 0.15);
+}

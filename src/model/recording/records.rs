@@ -929,6 +929,10 @@ pub fn requests_of_serving_nodes<'a>(
     let (mut used, unused): (Vec<_>, Vec<_>) = counted
         .map(|(address, count)| (address.as_str(), *count))
         .partition(|(_, count)| *count > 0);
+    // A simulation takes no real time, and lists only the nodes that could have got requests.
+    if load.is_none() && phase.elapsed_s == 0.0 {
+        used.extend(&unused);
+    }
     // The phase knows nodes by address, and `load` by name, so only their numbers can be matched.
     if let Some(load) = load.filter(|_| !used.is_empty() && !unused.is_empty()) {
         let end_s = phase.started_s + phase.elapsed_s;

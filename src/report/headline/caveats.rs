@@ -120,12 +120,12 @@ fn unmeasured(run: &Run<'_>) -> Option<String> {
     let unknown = subjects.filter(|subject| !is_known(run.recording, subject.selector));
     let unknown: Vec<_> = unknown.collect();
     let titles: Vec<_> = unknown.iter().map(|subject| subject.title()).collect();
-    // A simulation computes these metrics, so a warning has the reason why one is missing.
+    // A simulation computes these metrics, so a run would lack the same ones.
     let needs_server = unknown.iter().any(|subject| {
-        !matches!(
-            subject.selector.definition().topic,
-            metric::Topic::Reads | metric::Topic::Recovery
-        )
+        use metric::Topic::{Cluster, Reads, Recovery};
+        let definition = subject.selector.definition();
+        definition.kind == metric::FigureKind::Speed
+            || !matches!(definition.topic, Reads | Recovery | Cluster)
     });
     let advice = match run.basis {
         Basis::Simulated if needs_server => " A simulation has no server, so try `cachebench run`.",

@@ -22,6 +22,8 @@ pub(super) struct Cluster {
     roles: Vec<Roles>,
     /// The requests that the nodes have got, by phase, master and node.
     requests: Vec<Vec<Vec<u64>>>,
+    /// For each phase, which masters were part of the cluster at its end.
+    members: Vec<Vec<bool>>,
     sent: usize,
 }
 
@@ -43,6 +45,7 @@ impl Cluster {
             phase: 0,
             roles: Vec::new(),
             requests: Vec::new(),
+            members: Vec::new(),
             sent: 0,
         }
     }
@@ -57,11 +60,15 @@ impl Cluster {
                 .map(|master| vec![0; self.topology.nodes(master)])
                 .collect();
             self.requests.resize(phase + 1, zeros);
+            self.members.resize(phase + 1, Vec::new());
         }
         self.assign_roles(masters);
     }
 
     fn assign_roles(&mut self, masters: &mut [Master]) {
+        self.members[self.phase] = (0..masters.len())
+            .map(|master| self.topology.is_member(master))
+            .collect();
         self.roles.clear();
         for (index, master) in masters.iter_mut().enumerate() {
             let roles = self.topology.roles(index, self.phase);
@@ -74,7 +81,7 @@ impl Cluster {
         let mut all = BTreeMap::new();
         for (master, nodes) in self.requests.get(phase).into_iter().flatten().enumerate() {
             for (node, count) in nodes.iter().enumerate() {
-                if node == 0 || *count > 0 {
+                if *count > 0 || node == 0 && self.members[phase].get(master) == Some(&true) {
                     all.insert(self.topology.name(master, node), *count);
                 }
             }
@@ -103,7 +110,7 @@ impl Cluster {
         (master.into(), number)
     }
 
-    /// Returns whether a node takes `request`, and counts it for that node.
+    /// Returns whether `request` is served, and counts it for the node that it reaches.
     #[inline]
     pub(super) fn send(&mut self, request: &Request) -> bool {
         let Some(place) = self.places.get(request.key) else {
@@ -115,19 +122,20 @@ impl Cluster {
         let master = usize::from(self.topology.owner(slot));
         let (roles, requests) = (&self.roles[master], &mut self.requests[self.phase][master]);
         let is_down = self.topology.is_down(master, request.at_ms);
+        let has_readers = request.kind.is_read() && !roles.readers.is_empty();
         // Replicas go on serving reads without their master, unless the whole cluster is down.
-        let node = if request.kind.is_read() && !roles.readers.is_empty() {
-            if is_down && self.topology.is_stopped(request.at_ms) {
-                return false;
-            }
-            roles.reader(requests.iter().sum::<u64>() as usize)
-        } else if is_down {
-            return false;
-        } else {
-            roles.master
-        };
-        requests[node] += 1;
-        true
+        let has_failed = is_down && (!has_readers || self.topology.is_stopped(request.at_ms));
+        if has_readers {
+            let number = requests.iter().sum::<u64>() as usize;
+            requests[roles.reader(number)] += 1;
+        } else if !is_down || self.topology.is_running(master) {
+            requests[roles.master] += 1;
+        }
+        if is_down {
+            self.topology
+                .note_request(master, request.at_ms, has_failed);
+        }
+        !has_failed
     }
 }
 

@@ -18,7 +18,7 @@ const CORRECTIONS: usize = 6;
 
 /// A key space whose values take more than this share of a cache decides how much room the other keys have.
 const NOTABLE_MEMORY: f64 = 0.05;
-/// It needs so many simulated keys. With fewer, each gets far fewer requests than a real key, and the steps of the allocator show.
+/// It needs so many simulated keys for each master. With fewer, each gets far fewer requests than a real key, and the steps of the allocator show.
 const NOTABLE_KEYS_MIN: f64 = 4.0;
 
 /// Returns the key space that needs the largest share of its keys in a cache of so many `bytes`, and that share.
@@ -28,7 +28,10 @@ pub(super) fn most_demanding(plan: &Plan, bytes: u64) -> Option<(&Space, f64)> {
     let notable =
         few.filter(|space| value_bytes(plan, &space.keys, None) > NOTABLE_MEMORY * bytes as f64);
     let fewest = notable.min_by_key(|space| space.keys.end - space.keys.start)?;
-    Some((fewest, (NOTABLE_KEYS_MIN / count(fewest)).min(1.0)))
+    Some((
+        fewest,
+        (NOTABLE_KEYS_MIN * plan.masters() as f64 / count(fewest)).min(1.0),
+    ))
 }
 
 /// `plan` has this `share` of the keys of `full`.

@@ -3,11 +3,12 @@
 //! A simulated key stands for many real ones, but has one slot. For the many cold keys this evens out. The hottest key can have most of
 //! the requests, however, and chance would then decide whether all of them or none fail with a master.
 
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::{Experiment, Plan};
 use cachebench_traces::Traces;
 use cachebench_traffic::slot::SLOTS;
 
 use crate::plan_requests::PlanRequests;
+use crate::topology;
 use crate::value_sizes::ValueSizes;
 
 /// So many requests tell a master's share to about a third of a point.
@@ -24,8 +25,12 @@ pub(crate) struct HotSlots {
 }
 
 impl HotSlots {
-    /// Returns those of each phase of `scaled`, which is the `full` plan with fewer keys.
-    pub(crate) fn of_phases(full: &Plan, scaled: &Plan, traces: &Traces) -> Vec<Self> {
+    /// Returns those of each phase of `experiment`, if that is the `full` plan with fewer keys and has several masters.
+    pub(crate) fn of_phases(full: &Plan, experiment: &Experiment, traces: &Traces) -> Vec<Self> {
+        let scaled = experiment.first();
+        if super::key_share(scaled) >= 1.0 || !experiment.plans().any(topology::is_needed) {
+            return Vec::new();
+        }
         let [mut real, mut simulated] = [full, scaled]
             .map(|plan| PlanRequests::new(plan, traces, ValueSizes::new(plan, None, false)));
         (0..full.phases.len())

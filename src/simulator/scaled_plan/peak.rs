@@ -9,6 +9,8 @@ use cachebench_model::recording::peaks::Peak;
 const SURE: f64 = 3.5;
 /// The chosen stretch is the highest of several, so its count can be off by so many standard deviations.
 const ERRORS: f64 = 3.0;
+/// After an event, the rate is taken from the first seconds that have so many counts, which tell it to a tenth.
+const COUNT_AFTER_EVENT: u64 = 100;
 
 struct Stretch {
     first: usize,
@@ -45,6 +47,28 @@ pub(super) fn scale_up(peak: &mut Peak, share: f64) {
     peak.second = within
         .max_by_key(|second| peak.by_second[*second])
         .map(|second| second as u64);
+}
+
+/// Corrects a `peak` that was scaled up, if it may have come right after an event at the second `first`. Misses then fall quickly, so
+/// that a long stretch is too low. And nobody has picked that second for its count, so chance has not raised it.
+pub(super) fn allow_for_event(peak: &mut Peak, first: usize, share: f64) {
+    let mut count = 0;
+    let later = peak.by_second.iter().skip(first);
+    let Some(seconds) = (1..).zip(later).find_map(|(seconds, more)| {
+        count += more;
+        (count >= COUNT_AFTER_EVENT).then_some(f64::from(seconds))
+    }) else {
+        return;
+    };
+    let rate = count as f64 / seconds / share;
+    let highest = rate + ERRORS * (count as f64 * (1.0 - share)).sqrt() / seconds / share;
+    if rate > peak.count as f64 {
+        peak.count = rate.round() as u64;
+        peak.second = Some(first as u64);
+    }
+    peak.error = peak
+        .error
+        .max(Some((highest - peak.count as f64).round() as u64));
 }
 
 fn highest(counts: &[u64], seconds: usize) -> Stretch {
@@ -91,6 +115,26 @@ mod tests {
         let peak = estimate(std::iter::repeat_n(3200, 600));
         assert!(
             (3250..3550).contains(&peak.count) && peak.error < Some(160),
+            "{} ±{:?}",
+            peak.count,
+            peak.error
+        );
+    }
+
+    /// The misses jump to 3,000 a second, and halve every five seconds.
+    #[test]
+    fn a_peak_that_fades_after_an_event_is_within_its_error() {
+        let misses = |second: i32| {
+            if second < 10 {
+                800
+            } else {
+                800 + (2200.0 * 0.87_f64.powi(second - 10)) as u64
+            }
+        };
+        let mut peak = estimate((0..60).map(misses));
+        allow_for_event(&mut peak, 10, 1.0 / 128.0);
+        assert!(
+            peak.count.abs_diff(3000) <= peak.error.unwrap(),
             "{} ±{:?}",
             peak.count,
             peak.error

@@ -12,12 +12,23 @@ pub(crate) fn repetition(repetition: &mut Repetition, plan: &Plan, empty_bytes: 
     }
     repetition.key_share = Some(share);
     let (mut counts, mut memory) = (Vec::new(), Vec::new());
+    let outages = repetition.outages.iter().flat_map(|outages| &outages.list);
+    let ends_s = outages.map(|outage| outage.at_s + outage.length_s);
+    let changes_s: Vec<f64> = (repetition.events.iter().map(|event| event.at_s))
+        .chain(ends_s)
+        .collect();
     for phase in &mut repetition.phases {
         for name in super::unresolved_spaces(plan) {
             phase.reads_by_space.remove(name);
         }
         for peak in phase.peak_misses.iter_mut().chain(&mut phase.peak_errors) {
             super::peak::scale_up(peak, share);
+        }
+        let times_s = phase.times_s();
+        if let Some(peak) = &mut phase.peak_misses {
+            for at_s in changes_s.iter().filter(|at_s| times_s.contains(at_s)) {
+                super::peak::allow_for_event(peak, (at_s - times_s.start).round() as usize, share);
+            }
         }
         if let (Some(peak), Some(timeline)) = (&phase.peak_misses, &mut phase.cache_timeline) {
             for interval in &mut timeline.intervals {

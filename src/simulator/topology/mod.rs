@@ -59,6 +59,15 @@ pub fn failover_time(plan: &Plan) -> Option<Duration> {
     Some(Duration::from_millis(timeout_ms(plan)?) + ELECTION)
 }
 
+/// The time from the crash of a master until its cluster refuses all requests; `None` if the other masters go on serving theirs.
+pub fn stop_time(plan: &Plan) -> Option<Duration> {
+    let needs_all_slots =
+        is_redis_cluster(plan) && plan.directive("cluster-require-full-coverage") != Some("no");
+    Some(Duration::from_millis(
+        timeout_ms(plan).filter(|_| needs_all_slots)? + AGREEMENT_MS,
+    ))
+}
+
 /// The time from the restart of a master until it serves its keys.
 pub fn restart_time(plan: &Plan) -> Duration {
     if is_redis_cluster(plan) {
@@ -159,8 +168,18 @@ pub(super) struct Topology {
     missed: Vec<ClusterAction>,
     /// For each phase whose events have moved slots, the masters of all slots before and after them.
     moves: BTreeMap<usize, [Vec<u16>; 2]>,
-    /// The times in which a master with this index was down.
-    outages: Vec<(usize, Range<u64>)>,
+    outages: Vec<Outage>,
+}
+
+/// A time in which a master was down. As in a run, it counts only as far as requests have met it.
+#[derive(Clone)]
+struct Outage {
+    master: usize,
+    down_ms: Range<u64>,
+    /// Whether a replica has served a read of this master before any request failed.
+    was_served: bool,
+    /// From when on clients have noticed it; `None` if no request has failed.
+    noticed_ms: Option<u64>,
 }
 
 impl Topology {
@@ -187,8 +206,6 @@ impl Topology {
             down_ms: 0..0,
             is_marked: false,
         };
-        let needs_all_slots =
-            is_cluster && plan.directive("cluster-require-full-coverage") != Some("no");
         let mut topology = Self {
             owners: Vec::new(),
             shards: (1..=count).map(shard).collect(),
@@ -205,11 +222,7 @@ impl Topology {
             moves: BTreeMap::new(),
             failover_ms: failover_time(plan).map(milliseconds),
             restart_ms: milliseconds(restart_time(plan)),
-            cluster_down_ms: if needs_all_slots {
-                timeout_ms(plan).map(|ms| ms + AGREEMENT_MS)
-            } else {
-                None
-            },
+            cluster_down_ms: stop_time(plan).map(milliseconds),
             down_until_ms: 0,
             later: plan.events.clone(),
             began_ms: 0,
@@ -241,6 +254,16 @@ impl Topology {
     /// The number of nodes in the shard of a master.
     pub(super) fn nodes(&self, master: usize) -> usize {
         self.shards[master].is_alive.len()
+    }
+
+    pub(super) fn is_member(&self, master: usize) -> bool {
+        self.shards[master].is_member
+    }
+
+    /// Whether the node that clients take for a master runs, even if it refuses their requests.
+    pub(super) fn is_running(&self, master: usize) -> bool {
+        let shard = &self.shards[master];
+        shard.is_alive[shard.serving]
     }
 
     /// The name of a `node` in the shard of a master, by the role that it had at the start.
@@ -464,30 +487,53 @@ impl Topology {
             match self
                 .outages
                 .iter_mut()
-                .find(|(own, times_ms)| *own == master && times_ms.contains(&now_ms))
+                .find(|outage| outage.master == master && outage.down_ms.contains(&now_ms))
             {
-                Some((_, times_ms)) => times_ms.end = end_ms,
-                None if now_ms < end_ms => self.outages.push((master, now_ms..end_ms)),
+                Some(outage) => outage.down_ms.end = end_ms,
+                None if now_ms < end_ms => self.outages.push(Outage {
+                    master,
+                    down_ms: now_ms..end_ms,
+                    was_served: false,
+                    noticed_ms: None,
+                }),
                 None => {}
+            }
+        }
+    }
+
+    /// Notes what has become of a request for a `master` that [is down](Self::is_down).
+    pub(super) fn note_request(&mut self, master: usize, now_ms: u64, has_failed: bool) {
+        let is_stopped = self.is_stopped(now_ms);
+        for outage in &mut self.outages {
+            if outage.noticed_ms.is_some() || !outage.down_ms.contains(&now_ms) {
+                continue;
+            }
+            if outage.master == master && !has_failed {
+                outage.was_served = true;
+            } else if outage.master == master && !outage.was_served {
+                outage.noticed_ms = Some(outage.down_ms.start);
+            } else if has_failed && (outage.master == master || is_stopped) {
+                outage.noticed_ms = Some(now_ms);
             }
         }
     }
 
     /// The outages of a simulation that has ended at `end_ms`.
     pub(super) fn outages(&self, end_ms: u64) -> Outages {
-        let list = self.outages.iter().map(|(master, times_ms)| {
+        let list = self.outages.iter().filter_map(|outage| {
+            let times_ms = outage.noticed_ms?..outage.down_ms.end;
             let at_s = times_ms.start as f64 / 1e3;
             let length_s = times_ms.end.min(end_ms).saturating_sub(times_ms.start) as f64 / 1e3;
             let has_ended = times_ms.end <= end_ms;
-            ShardOutage {
-                shard: Some(self.worded(&ClusterNode::Master(*master as u32 + 1))),
+            Some(ShardOutage {
+                shard: Some(self.worded(&ClusterNode::Master(outage.master as u32 + 1))),
                 at_s,
                 length_s,
                 has_ended,
-                event_s: Some(at_s),
+                event_s: Some(outage.down_ms.start as f64 / 1e3),
                 old_rate_s: has_ended.then_some(length_s),
                 ..ShardOutage::default()
-            }
+            })
         });
         Outages {
             list: list.collect(),

@@ -281,3 +281,33 @@ fn a_master_that_never_comes_back_fails_an_expectation_about_its_recovery() {
         [false]
     );
 }
+
+#[test]
+fn an_outage_counts_from_the_first_request_that_meets_it() {
+    let recovery_s = |keys: &str, read_from: &str, event: &str| {
+        let recording = simulated(&format!(
+            "target: {{ embedded-cluster: {{ masters: 3, replicas: 1, cluster-node-timeout: 1000 }} }}\nkeys: {{ name: '{keys}', count: 3k }}\n\
+             phases: [ save, read: {{ name: day, read_from: {read_from}, {READS} }} ]\nevents: [ {{ phase: day, at: 1s, {event} }} ]"
+        ));
+        let recovery = recording.variants[0].repetitions[0].recovery_in(&last_phase(&recording));
+        (10.0 * recovery.unwrap().first_success_s.unwrap()).round() / 10.0
+    };
+    assert_eq!(recovery_s("{i}", "masters", "kill: master 1"), 2.2);
+    // Replicas serve the reads until the whole cluster is down.
+    assert_eq!(recovery_s("{i}", "replicas", "kill: master 1"), 0.9);
+    // The tag `t` has slot 15891, which belongs to the last master.
+    assert_eq!(recovery_s("{t}:{i}", "masters", "restart: master 1"), 0.0);
+}
+
+/// A request misses the first master only if all its five keys do.
+#[test]
+fn a_request_with_several_keys_fails_once() {
+    let phase =
+        "mix: { name: day, keys: uniform, rate: 1k/s, for: 4s, operations: 'MGET {keys:5}' }";
+    let phase = day(CLUSTER, phase, &["at: 1s, restart: master 1"]);
+    assert_near(
+        failed(&phase),
+        2000.0 * (1.0 - (2.0_f64 / 3.0).powi(5)),
+        0.03,
+    );
+}
