@@ -56,6 +56,7 @@ pub(super) fn memory(info: &Info) -> MasterMemory {
     MasterMemory {
         used_bytes: counted_memory(info),
         maxmemory_bytes: limit_bytes(info).unwrap_or(0),
+        keys: info.reports_keys().then(|| info.keys()),
         keys_without_ttl: info.reports_keys().then(|| keys_without_ttl(info)),
         refused_writes: refused_writes(info).unwrap_or(0),
     }

@@ -33,6 +33,7 @@ mod simulate;
 mod source;
 mod terminal;
 mod trend;
+mod tune;
 
 use std::ffi::OsString;
 
@@ -89,6 +90,8 @@ enum Command {
     Capture(capture::Arguments),
     /// Recommend a cache size for more traffic, from a trace, a dump.rdb or a sample of a running server
     Plan(plan::Arguments),
+    /// Show which keys a cache evicts too early, and recommend the settings, TTL or memory that mend it
+    Tune(tune::Arguments),
     /// Turn a capture or trace into a workload with similar traffic and none of your data
     Fit(fit::Arguments),
     /// Run cachebench's own Redis-compatible server; takes redis-server's options
@@ -208,6 +211,7 @@ fn dispatch(command: Command) -> anyhow::Result<Exit> {
         Command::Record(arguments) => record::run(&arguments),
         Command::Capture(arguments) => capture::run(&arguments),
         Command::Plan(arguments) => plan::run(&arguments),
+        Command::Tune(arguments) => tune::run(&arguments),
         Command::Fit(arguments) => fit::run(&arguments),
         Command::Serve(arguments) => serve::run(&arguments),
         Command::Cluster(arguments) => cluster::run(&arguments),

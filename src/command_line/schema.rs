@@ -16,6 +16,7 @@ use cachebench_report::metric_values::WithMetrics;
 use cachebench_report::schema_of;
 use cachebench_report::simulation::Simulation;
 use cachebench_report::trend::History;
+use cachebench_report::tuning::TuningReport;
 use cachebench_sizing::details::DetailedAnswer;
 use cachebench_sizing::order::from_figures::FromFigures;
 use cachebench_sizing::sample::capture::Capture;
@@ -68,6 +69,8 @@ enum Of {
     Plan,
     /// JSON output of `cachebench plan` for figures alone
     PlanFromFigures,
+    /// JSON output of `cachebench tune`
+    Tuning,
     /// JSON output of `cachebench fit`
     Fit,
     /// The file that `cachebench capture` writes
@@ -97,6 +100,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Simulation => schema_of::<Simulation>().to_value(),
         Of::Plan => schema_of::<DetailedAnswer>().to_value(),
         Of::PlanFromFigures => schema_of::<FromFigures>().to_value(),
+        Of::Tuning => schema_of::<TuningReport>().to_value(),
         Of::Fit => schema_of::<Written>().to_value(),
         Of::Capture => schema_of::<Capture>().to_value(),
         Of::Cluster => schema_of::<ClusterStarted>().to_value(),

@@ -134,5 +134,6 @@ fn of_info(info: Saved) -> Contents {
         ..Contents::default()
     };
     contents.add_activity(info.activity.as_ref());
+    contents.add_eviction_age(&[]);
     contents
 }

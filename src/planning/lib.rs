@@ -17,6 +17,7 @@ mod sizes;
 pub mod stale_logs;
 pub mod steady;
 pub mod ttl_search;
+pub mod tuning;
 pub mod workload_writer;
 pub mod zipf_keys;
 

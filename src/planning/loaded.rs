@@ -303,6 +303,11 @@ impl Loaded {
         (self.is_idle() && self.log.is_none()).then_some(capture.sample.dataset_bytes)
     }
 
+    /// Whether the options give some keys another TTL than today's.
+    pub fn has_new_ttls(&self) -> bool {
+        self.rules.has_ttls()
+    }
+
     pub fn is_described(&self) -> bool {
         self.described.is_some()
     }

@@ -38,7 +38,13 @@ pub struct ContentsReport {
 }
 
 impl ContentsReport {
-    pub fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
+    pub fn new(sources: Vec<String>, contents: Contents, mut log: Option<KeyTable>) -> Self {
+        if let Some((log, counters)) = log.as_mut().zip(contents.counters)
+            && counters.evicted_per_s > Some(0.0)
+            && counters.lookups_per_s > 0.0
+        {
+            log.allow_for_unseen_misses(counters.misses_per_s / counters.lookups_per_s);
+        }
         let sentences = [
             contents.slabs.as_ref().and_then(super::slabs::lead),
             contents.history.as_ref().map(history::lead),
@@ -46,6 +52,7 @@ impl ContentsReport {
             Some(size(&contents)),
             fullest_master(&contents),
             refused_writes(&contents),
+            eviction_age(&contents),
             idle_shares(&contents),
             growth(&contents),
         ];
@@ -184,6 +191,15 @@ fn refused_writes(contents: &Contents) -> Option<String> {
             "Since its start, the cache has refused {} for lack of memory.",
             counted(refused, "write")
         )
+    })
+}
+
+fn eviction_age(contents: &Contents) -> Option<String> {
+    let age = format::long_seconds(contents.eviction_age_s?.round().max(1.0));
+    Some(if contents.is_eviction_age_a_bound {
+        format!("An evicted key has stayed for at most {age} on average.")
+    } else {
+        format!("Keys are evicted after about {age} without use.")
     })
 }
 

@@ -64,6 +64,7 @@ pub mod text;
 mod totals;
 pub mod trace_profile;
 pub mod trend;
+pub mod tuning;
 mod verified_values;
 mod warnings;
 mod whose_bytes;

@@ -1,6 +1,6 @@
 //! Computes how much cache a shop needs for more traffic, from logs of its requests and from samples of its keys.
 //!
-//! The stages are [`sample`], [`log`], [`watch`], [`contents`], [`fit`], [`predict`] and [`order`], and each uses only earlier ones.
+//! The stages are [`sample`], [`log`], [`watch`], [`contents`], [`fit`], [`predict`], [`order`] and [`tune`], and each uses only earlier ones.
 //! Nothing here uses files, sockets or clocks.
 
 pub mod advice;
@@ -25,5 +25,6 @@ pub mod order;
 mod popularity;
 pub mod predict;
 pub mod sample;
+pub mod tune;
 pub mod watch;
 pub mod words;

@@ -80,6 +80,7 @@ mod topology;
 mod trace_as_workload;
 mod trace_formats;
 mod trace_gates;
+mod tune;
 mod unsaved;
 mod vocabulary;
 mod waiting;

@@ -33,7 +33,7 @@ fn the_commands_of_the_readme_print_what_it_shows() {
 
 #[test]
 fn the_commands_of_guides_to_sizes_and_gates_print_what_they_show() {
-    let guides = "installing results workloads replay eviction-policies fates todays-cache capacity-planning gates \
+    let guides = "installing results workloads replay eviction-policies tuning fates todays-cache capacity-planning gates \
         application-gates embedded-server";
     for guide in guides.split_whitespace() {
         check(&format!("docs/{guide}.md"), "");

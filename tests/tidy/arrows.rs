@@ -21,8 +21,8 @@ const BORDERS: &[(&str, Arrows)] = &[
 ];
 
 /// The stages of `src/sizing`. Each uses only earlier ones, and the other modules of the crate use none.
-const SIZING_STAGES: [&str; 7] = [
-    "sample", "log", "watch", "contents", "fit", "predict", "order",
+const SIZING_STAGES: [&str; 8] = [
+    "sample", "log", "watch", "contents", "fit", "predict", "order", "tune",
 ];
 
 /// Every module of the server crate, with the modules that it may use. A module may only use modules that come earlier

@@ -242,6 +242,7 @@ impl Stats {
             masters: vec![MasterMemory {
                 used_bytes,
                 maxmemory_bytes: self.count("limit_maxbytes"),
+                keys: None,
                 keys_without_ttl: None,
                 refused_writes: self.count("store_no_memory"),
             }],

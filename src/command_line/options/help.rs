@@ -12,7 +12,7 @@ const JOBS: [(&str, &[&str]); 6] = [
     ("Write a workload", &["examples", "init", "check", "fit"]),
     (
         "Choose a size and a policy",
-        &["simulate", "plan", "record", "capture"],
+        &["simulate", "tune", "plan", "record", "capture"],
     ),
     (
         "Read and judge results",

@@ -23,7 +23,7 @@ use option_values::List;
 use table::{ROWS, Row};
 
 /// The subcommands that cannot compare the values of a list.
-const WITHOUT_VARIANTS: [&str; 3] = ["plan", "fit", "cluster"];
+const WITHOUT_VARIANTS: [&str; 4] = ["plan", "tune", "fit", "cluster"];
 
 /// The options of [`table`] that the user has given. A subcommand gets all that are meant for it by having a field of this type.
 #[derive(Debug, Clone, Default)]

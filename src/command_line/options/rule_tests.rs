@@ -112,7 +112,7 @@ fn resolve(words: &[String]) -> anyhow::Result<Outcome> {
     let mut simulated = None;
     let resolved: Resolved = match subcommand {
         "bench" => bench::Arguments::from_arg_matches(matches)?.resolved()?,
-        "plan" | "fit" => SourceArgs::from_arg_matches(matches)?.resolved()?,
+        "plan" | "tune" | "fit" => SourceArgs::from_arg_matches(matches)?.resolved()?,
         "simulate" => {
             let (resolved, passes) = simulate::Arguments::from_arg_matches(matches)?.resolved()?;
             let variants = passes.iter().flat_map(|(plan, caches)| {
@@ -237,7 +237,7 @@ impl Case<'_> {
 
     /// `plan` and `fit` take these options as facts about today and as the question, and not as settings of the workload.
     fn is_for_the_plan(&self) -> bool {
-        ["plan", "fit"].contains(&self.start[0].as_str())
+        ["plan", "tune", "fit"].contains(&self.start[0].as_str())
             && [Setting::Policy, Setting::MemoryLike, Setting::Rate].contains(&self.row.setting)
     }
 }
@@ -253,7 +253,7 @@ fn starts(subcommand: &str, setting: Setting, folder: &Path) -> Vec<Vec<String>>
             "--target=embedded -t set,get".to_owned(),
             "--target=embedded --set=keys.type=hash".to_owned(),
         ],
-        "plan" | "fit" => files.filter(|file| file.ends_with(".yaml")).collect(),
+        "plan" | "tune" | "fit" => files.filter(|file| file.ends_with(".yaml")).collect(),
         _ => files.collect(),
     };
     if ["simulate", "plan"].contains(&subcommand) && setting != Setting::Keys {
@@ -351,5 +351,5 @@ fn the_rules_hold_for_simulations() {
 
 #[test]
 fn the_rules_hold_for_plans() {
-    check_rules(&["plan", "fit"]);
+    check_rules(&["plan", "tune", "fit"]);
 }

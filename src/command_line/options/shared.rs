@@ -115,6 +115,8 @@ helps! {
     "man" out "DIR";
     /// Folder for the report and its plots [default: reports/plan-NAME-TIME]
     "plan" out "DIR";
+    /// Folder for the report and its plot [default: reports/tune-NAME-TIME]
+    "tune" out "DIR";
     /// File for the trace [default: record-TIME.trace]. An earlier trace there is renamed to FILE.1, FILE.2 and so on
     "record" out "FILE";
     /// Folder for the report and the plots [default: the folder of the results; for other sources, reports/NAME-TIME]

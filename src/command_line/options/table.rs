@@ -70,6 +70,9 @@ options! {
         /// Server that will run on the nodes, which determines the memory per key: embedded, redis-7.0 (Debian's build), redis-7.4,
         /// redis-8.2, redis-8.8 or valkey-9.1 [default: the sampled server, or redis-8.2]
         "plan fit"
+        /// Count memory per key as this server does: redis-7.0 (Debian's build), redis-7.4, redis-8.2, redis-8.8 or valkey-9.1 [default:
+        /// the sampled server, or redis-8.2]
+        "tune"
     }
     Masters ["--masters"] "N,..." ONCE |text| values::counts(*limits::MASTERS.end(), text) => {
         /// Make the server that cachebench starts a cluster with this number of masters; several are compared
@@ -82,24 +85,24 @@ options! {
         "run"
         /// Number of keys that can be read, such as 100M; several are compared. Without a file, this and the following options describe
         /// the workload: reads follow Zipf's law, a miss stores its key, and the answer is that of the warm cache
-        "simulate plan"
+        "simulate plan tune"
     }
     KeySize ["--key-size"] "BYTES,..." ONCE |text| values::counts(u8::MAX.into(), text) => {
         /// Length of each key name in bytes; several are compared
-        "run bench simulate plan"
+        "run bench simulate plan tune"
     }
     Type ["--type"] "TYPE,..." ONCE values::items => {
         /// Type of the keys: string, hash, list, set or zset; several are compared
-        "run bench simulate plan"
+        "run bench simulate plan tune"
     }
     Elements ["--elements"] "N,..." ONCE |text| List::texts(text, workload::count) => {
         /// Number of elements in each hash, list, set or zset, each with the size of --values; several are compared
-        "run bench simulate plan"
+        "run bench simulate plan tune"
     }
     Values ["--values" "--value-size"] "SIZE,..." ONCE values::sizes => {
         /// Size of values, such as 2kb, or "{ uniform: { min: 100b, max: 4kb } }"; several are compared. For a trace, the size of
         /// the values that it does not show [default: as in the workload, or 100 bytes; with --keys and no file, 1kb]
-        "run simulate plan"
+        "run simulate plan tune"
     }
     Ttl ["--ttl"] "[PATTERN=]TTL,..." REPEATED values::ttls => {
         /// Time to live of the written keys, such as 1h or none, or of some of them, as in 'page:*=10m'. It replaces the TTLs of a
@@ -108,17 +111,19 @@ options! {
         /// Plan with a different TTL, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated. Without a pattern, it is for all
         /// keys; for a workload or --keys, it is then today's TTL
         "plan"
+        /// Today's time to live of the keys of a workload or of --keys, such as 1h
+        "tune"
     }
     Zipf ["--zipf"] "EXPONENT,..." REPEATED values::exponents => {
         /// Exponent of the popularity of the keys, such as 0.99, or 0 for uniform; several are compared
         "run bench"
         /// Exponent of the popularity of the keys, or 0 for uniform; several are compared [default: as in the workload; with --keys and no
         /// file, 0.9, or the one that gives today's --hit-ratio with today's --maxmemory]
-        "simulate plan"
+        "simulate plan tune"
     }
     Writes ["--writes"] "SHARE,..." ONCE values::items => {
         /// Share of the requests that write their key, such as 10%, apart from the writes after misses; several are compared
-        "run bench simulate plan"
+        "run bench simulate plan tune"
     }
     Clients ["--clients"] "N,..." ONCE |text| values::counts(limits::CLIENTS, text) => {
         /// Number of clients in every phase that sends requests, at most 10000; several, as in 1,10,100, are compared
@@ -141,7 +146,7 @@ options! {
         /// at the busiest time [default: taken from the source; with --keys and no file, 10k/s]
         "simulate"
         /// Today's requests per second at the busiest time, such as 35k/s [default: taken from the source]
-        "plan fit"
+        "plan tune fit"
     }
     Speed ["--speed"] "SPEED" ONCE values::whole => {
         /// Replay speed of a trace, such as 10x or as_fast_as_possible [default: as fast as possible on the embedded server, whose clock
@@ -165,7 +170,7 @@ options! {
     Path ["--set"] "PATH=VALUE" REPEATED values::whole => {
         /// Change a setting of the workload, for example keys.count=1M or phases.mix.rate=10k/s; PATH= removes it. It wins over the
         /// other options, and may be repeated
-        "run simulate plan fit"
+        "run simulate plan tune fit"
         /// Change a setting of the workload that --print-workload shows, for example keys.ttl=1h or phases.mix.on_miss=set; may be repeated
         "bench memtier"
     }

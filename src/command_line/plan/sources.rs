@@ -33,7 +33,7 @@ pub(crate) struct SourceArgs {
     #[arg(value_name = "SOURCE")]
     pub(crate) source: Option<PathBuf>,
     #[command(flatten)]
-    today: TodayArgs,
+    pub(crate) today: TodayArgs,
     #[command(flatten)]
     pub(crate) options: Options,
     /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`

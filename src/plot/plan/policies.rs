@@ -13,6 +13,13 @@ use cachebench_sizing::predict::outlook::{Outlook, PolicyCurve};
 
 /// The axis shows the `sizes` in bytes and today's server. Returns `None` without either.
 pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
+    let how_to_read = "Each line is the steady state under one policy, and its band is the range of the prediction. Where bands overlap, \
+     the capture does not show which policy is better. Sizes on a grey background were not observed.";
+    draw_explained(outlook, sizes, how_to_read)
+}
+
+/// Like [`draw`], for curves that need another explanation.
+pub fn draw_explained(outlook: &Outlook, sizes: &[f64], how_to_read: &str) -> Option<Svg> {
     let today = outlook.today_bytes().map(|bytes| bytes as f64);
     let sizes = sizes
         .iter()
@@ -66,8 +73,6 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
             },
         )
     };
-    let how_to_read = "Each line is the steady state under one policy, and its band is the range of the prediction. Where bands overlap, \
-     the capture does not show which policy is better. Sizes on a grey background were not observed.";
     Some(canvas::draw(
         "Hit ratio by memory and policy",
         how_to_read,

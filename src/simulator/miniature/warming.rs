@@ -56,7 +56,7 @@ pub(super) fn has_lasting_waves(usage: Usage) -> bool {
 }
 
 /// The keys just before the first of them expires, which are more than in the steady state.
-pub(super) fn first_peak(pattern: &Pattern) -> f64 {
+pub fn first_peak(pattern: &Pattern) -> f64 {
     let ttl_s = pattern.usage.ttl_s.min(FOREVER_S);
     let peak = |class: &Class| {
         if has_lasting_waves(pattern.usage) {

@@ -21,6 +21,7 @@ use crate::sample::key_sample::SampledKey;
 use crate::sample::watch::record::Lookups;
 use crate::watch::census::{Census, Stores};
 use cachebench_formulas::day::DAY_S;
+use cachebench_formulas::members::{quantile, sorted};
 use cachebench_formulas::policy::Policy;
 use cachebench_model::stats::format;
 
@@ -79,6 +80,11 @@ pub struct Contents {
     pub full_on: Option<String>,
     /// What the server has counted; absent for a dump alone.
     pub counters: Option<Counters>,
+    /// The usual time in seconds from the last use of a key to its eviction; absent unless the server evicts. Without the idle times of a
+    /// sample, this is an upper bound.
+    pub eviction_age_s: Option<f64>,
+    /// Whether `eviction_age_s` is only that bound.
+    pub is_eviction_age_a_bound: bool,
     /// The keys that were stored in the second half of a watch; absent without one.
     pub watched_stores: Option<Stores>,
     /// What a monitoring system, or many outputs of INFO, show over time.
@@ -200,6 +206,7 @@ impl Contents {
         }
         self.add_activity(capture.activity.as_ref());
         self.add_watch(capture);
+        self.add_eviction_age(&live.unwrap_or(capture).sample.sampled);
         self.leave_out_bounded(capture, live);
         self.add_full_date(&capture.sample.taken_at);
     }
@@ -257,8 +264,17 @@ impl Contents {
         let masters = activity
             .map(|activity| &activity.masters)
             .filter(|masters| !masters.is_empty());
-        let counted =
-            masters.and_then(|masters| masters.iter().map(|master| master.keys_without_ttl).sum());
+        let counted = masters.and_then(|masters| {
+            let lasting: f64 = masters
+                .iter()
+                .map(|master| master.keys_without_ttl)
+                .sum::<Option<_>>()?;
+            // The masters have counted at another moment than the sample, so only their share holds for `keys`.
+            let then: Option<u64> = masters.iter().map(|master| master.keys).sum();
+            Some(then.filter(|then| *then > 0).map_or(lasting, |then| {
+                (lasting * keys as f64 / then as f64).round()
+            }))
+        });
         let sum = |count: fn(&PatternContents) -> u64| {
             self.patterns
                 .iter()
@@ -510,6 +526,28 @@ impl Contents {
         })
     }
 
+    /// By Little's law, keys wait for their eviction for their number divided by the rate of evictions. That holds for the idlest third
+    /// of the `sampled` keys, which is hardly used again. Without idle times, all keys are counted, although popular ones never wait.
+    pub fn add_eviction_age(&mut self, sampled: &[SampledKey]) -> Option<()> {
+        let evicted_per_s = self.counters?.evicted_per_s.filter(|per_s| *per_s > 0.0)?;
+        let policy = Policy(self.maxmemory_policy.clone());
+        let spared = self
+            .keys_without_ttl
+            .filter(|_| policy.evicts_only_with_ttl());
+        let all_wait_s = self.keys?.saturating_sub(spared.unwrap_or(0)) as f64 / evicted_per_s;
+        let evictable = sampled
+            .iter()
+            .filter(|key| spared.is_none() || key.ttl_s.is_some());
+        let idle_s = sorted(evictable.filter_map(|key| key.idle_s));
+        self.is_eviction_age_a_bound = (idle_s.len() as f64) < ENOUGH || policy.differs_from_lru();
+        self.eviction_age_s = Some(if self.is_eviction_age_a_bound {
+            all_wait_s
+        } else {
+            all_wait_s.min(quantile(&idle_s, 2.0 / 3.0) + all_wait_s / 3.0)
+        });
+        Some(())
+    }
+
     fn add_full_date(&mut self, taken_at: &str) {
         let growths = self
             .patterns
@@ -752,6 +790,7 @@ mod tests {
             let master = |keys| MasterMemory {
                 used_bytes: 400,
                 maxmemory_bytes: 1000,
+                keys: None,
                 keys_without_ttl: Some(keys),
                 refused_writes: 0,
             };
@@ -773,6 +812,59 @@ mod tests {
         let mut contents = Contents::default();
         contents.count_lasting(1000, Some(&activity));
         assert_eq!(contents.keys_without_ttl, Some(44));
+    }
+
+    #[test]
+    fn keys_that_were_deleted_during_a_capture_do_not_seem_to_have_a_ttl() {
+        let master = MasterMemory {
+            keys: Some(700),
+            keys_without_ttl: Some(700.0),
+            ..MasterMemory::default()
+        };
+        let mut contents = Contents::default();
+        contents.count_lasting(
+            1000,
+            Some(&Activity {
+                masters: vec![master],
+                ..Activity::default()
+            }),
+        );
+        assert_eq!(contents.keys_without_ttl, Some(1000));
+    }
+
+    /// Half of the 6,000 keys are in constant use. The others come at 10 a second and are never read, so each stays for 300 s.
+    #[test]
+    fn idle_times_take_the_popular_keys_out_of_the_eviction_age() {
+        let counters = Counters {
+            seconds: Some(60.0),
+            lookups_per_s: 100.0,
+            misses_per_s: 10.0,
+            evicted_per_s: Some(10.0),
+            expired_per_s: None,
+        };
+        let mut contents = Contents {
+            keys: Some(6000),
+            maxmemory_policy: "allkeys-lru".to_owned(),
+            counters: Some(counters),
+            ..Contents::default()
+        };
+        contents.add_eviction_age(&[]);
+        assert_eq!(
+            (contents.eviction_age_s, contents.is_eviction_age_a_bound),
+            (Some(600.0), true)
+        );
+        let key = |idle_s: i32| SampledKey {
+            pattern: "page:*".to_owned(),
+            idle_s: Some(idle_s.max(0).into()),
+            frequency: None,
+            memory_bytes: 100,
+            ttl_s: None,
+        };
+        contents.add_eviction_age(&Vec::from_iter((-300..300).map(key)));
+        assert!(
+            (contents.eviction_age_s.unwrap() - 300.0).abs() < 2.0
+                && !contents.is_eviction_age_a_bound
+        );
     }
 
     #[test]

@@ -97,6 +97,7 @@ pub(crate) struct Row {
     pub(crate) more_reads_per_s: Members,
     pub(crate) more_own_reads_per_s: Members,
     pub(crate) evicted_per_s: Members,
+    pub(crate) expired_per_s: Members,
     pub(crate) lost_per_s: Members,
 }
 
@@ -108,6 +109,7 @@ impl Row {
         self.database_per_s
             .add_scaled(factor, &other.database_per_s);
         self.evicted_per_s.add_scaled(factor, &other.evicted_per_s);
+        self.expired_per_s.add_scaled(factor, &other.expired_per_s);
         self.lost_per_s.add_scaled(factor, &other.lost_per_s);
     }
 }
@@ -592,6 +594,8 @@ fn table(grid: &Grid, keys: &[Members], grown: &dyn Fn(&Rates) -> Class, ages: &
             }
             row.evicted_per_s
                 .add_scaled(grown.keys * effect.evicted_per_s, keys);
+            row.expired_per_s
+                .add_scaled(grown.keys * effect.expired_per_s, keys);
             row.lost_per_s
                 .add_scaled(grown.keys * effect.lost_per_s, keys);
         }

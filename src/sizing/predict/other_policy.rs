@@ -22,7 +22,7 @@ pub(crate) struct Evictable {
 }
 
 /// Traffic, the memory of a cache, and the misses per second of each key pattern there under LRU.
-pub(super) struct Baseline {
+pub(crate) struct Baseline {
     pub(super) patterns: Vec<Pattern>,
     bytes: f64,
     misses: Vec<f64>,
@@ -34,7 +34,7 @@ pub(crate) type ExtraMisses = BTreeMap<usize, Members>;
 
 /// What additional misses are measured in: the `misses` of LRU, but at least a tenth of the `keys` for each eviction age. LRU has
 /// no misses while it evicts only keys that are out of use, such as ended sessions, but other policies do.
-pub(super) fn yardstick(misses: f64, keys: f64) -> f64 {
+pub(crate) fn yardstick(misses: f64, keys: f64) -> f64 {
     misses.max(0.1 * keys)
 }
 
@@ -45,7 +45,7 @@ impl Evictable {
     }
 
     /// Simulates LRU with popular keys that go out of use at once and, if those matter, again with keys that stay in use.
-    pub(super) fn baselines(&self, policy: &Policy, age_s: f64) -> Option<Vec<Baseline>> {
+    pub(crate) fn baselines(&self, policy: &Policy, age_s: f64) -> Option<Vec<Baseline>> {
         let simulate = |patterns: &Vec<Pattern>| {
             let mut patterns = patterns.clone();
             patterns
@@ -75,7 +75,7 @@ impl Evictable {
             .collect()
     }
 
-    pub(super) fn compare(&self, baselines: &[Baseline], policy: &Policy) -> Option<ExtraMisses> {
+    pub(crate) fn compare(&self, baselines: &[Baseline], policy: &Policy) -> Option<ExtraMisses> {
         let shares = |baseline: &Baseline| {
             let misses = miniature::misses_per_s(&baseline.patterns, &policy.0, baseline.bytes)?;
             let pairs = misses.into_iter().zip(&baseline.misses);

@@ -11,7 +11,7 @@ use crate::watch::watched::Watched;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Outlook {
     /// Today's policy; absent if no source shows it.
     pub policy: Option<String>,

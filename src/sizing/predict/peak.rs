@@ -39,7 +39,10 @@ impl Predictor {
             let (keys, bytes) = (row.keys.median(), row.bytes.median());
             let living = (keys - row.expired.median()).max(f64::MIN_POSITIVE);
             let more = (living / self.recorded_keys(scenario, place, &forecast.ages)).max(1.0);
-            let seen = if pattern.has_ttl() {
+            // The log has seen its peak with today's TTL.
+            let is_shortened = scenario.ttls_s[place]
+                .is_some_and(|ttl_s| ttl_s < pattern.population.grid.longest_ttl_s());
+            let seen = if pattern.has_ttl() && !is_shortened {
                 pattern.peak_bytes() * more * keys / living
             } else {
                 0.0

@@ -213,12 +213,12 @@ impl Predictor {
     }
 
     /// The usual idle time at which the cache of a row evicts.
-    pub(super) fn idle_s(&self, forecast: &Forecast, row: usize) -> f64 {
+    pub(crate) fn idle_s(&self, forecast: &Forecast, row: usize) -> f64 {
         let older = self.fitted.reading.eviction_age_factor();
         forecast.ages[row] * older
     }
 
-    pub(super) fn evictable(&self, forecast: &Forecast, places: &[usize]) -> Evictable {
+    pub(crate) fn evictable(&self, forecast: &Forecast, places: &[usize]) -> Evictable {
         let parts = places.iter().flat_map(|place| {
             let parts = self.patterns_of(forecast, *place, &Members::mean);
             parts.into_iter().map(move |part| (*place, part))

@@ -203,7 +203,7 @@ impl Predictor {
         }
     }
 
-    pub(super) fn of_model(fitted: Fitted) -> Self {
+    pub(crate) fn of_model(fitted: Fitted) -> Self {
         Self {
             fitted,
             watched: None,
@@ -332,6 +332,15 @@ impl Predictor {
             .map(|pattern| pattern.population.grid.usage);
         self.simulated.is_none()
             && !usages.any(|usage| usage.sequence_jitter.is_some() && usage.reads > 0.0)
+    }
+
+    /// Today's `maxmemory-policy`, and the `maxmemory` of all masters together, as far as the sources tell them.
+    pub fn todays_limits(&self) -> (Option<&str>, Option<u64>) {
+        let policy = self.fitted.policy.as_ref();
+        (
+            policy.map(|policy| policy.0.as_str()),
+            self.fitted.maxmemory_bytes,
+        )
     }
 
     /// Present if the model must not be used.

@@ -82,7 +82,7 @@ impl Predictor {
     }
 
     /// Says why the sources cannot tell how other caches would do, if that is so.
-    fn doubt(&self) -> Option<String> {
+    pub(crate) fn doubt(&self) -> Option<String> {
         let unshown = self.stored_bytes(|one| one.lacks_misses);
         let fills_limit = self
             .fitted
@@ -171,7 +171,7 @@ impl Predictor {
     }
 
     /// Returns the memory of the masters without keys, the `maxmemory` that each byte of the keys takes, and the memory in use.
-    fn memory_use(&self, limit: Option<u64>) -> (f64, f64, Option<f64>) {
+    pub(crate) fn memory_use(&self, limit: Option<u64>) -> (f64, f64, Option<f64>) {
         let of_node = self.fitted.other_bytes.unwrap_or_else(|| {
             self.fitted
                 .server

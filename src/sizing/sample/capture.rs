@@ -156,6 +156,9 @@ pub struct MasterMemory {
     pub used_bytes: u64,
     /// 0 without a limit, and if it is hidden.
     pub maxmemory_bytes: u64,
+    /// The number of keys at the moment of `keys_without_ttl`; absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keys: Option<u64>,
     /// Absent if unknown.
     pub keys_without_ttl: Option<f64>,
     /// The commands that it has refused for lack of memory since its start.

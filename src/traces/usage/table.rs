@@ -13,7 +13,7 @@ use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 const SCHEMA: &str = "cachebench.key_patterns/1";
 
 /// What an application does with the keys of each pattern, according to a trace or a log of MONITOR.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KeyTable {
     /// `cachebench.key_patterns/1`.
     pub schema: String,
@@ -37,7 +37,7 @@ pub struct KeyTable {
 }
 
 /// The figures of a key pattern.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PatternRow {
     /// The names of the keys with `*` for identifiers, such as `user:*:cart`.
     pub pattern: String,
@@ -110,6 +110,35 @@ impl KeyTable {
         }
     }
 
+    /// A log of MONITOR shows a miss only by the write that follows it. If an evicting server has `counted` a higher miss ratio than the
+    /// log shows, this takes the hit ratio from the patterns that can hide the difference, such as logins that nobody stores again.
+    pub fn allow_for_unseen_misses(&mut self, counted: f64) {
+        /// A pattern keeps its hit ratio if the unseen misses could not lower it by more than this.
+        const DOUBT_MAX: f64 = 0.1;
+        let sum =
+            |count: fn(&PatternRow) -> u64| self.patterns.iter().map(count).sum::<u64>() as f64;
+        let lookups = sum(|row| row.hits + row.misses);
+        // The server has counted for a slightly different time, so a part of the difference is chance.
+        let unseen = counted * lookups - sum(|row| row.misses) - (counted * lookups).sqrt();
+        let mut doubtful = Vec::new();
+        for row in self
+            .patterns
+            .iter_mut()
+            .filter(|row| row.misses == 0 && row.hit_ratio.is_some())
+        {
+            if !self.has_replies && unseen > DOUBT_MAX * row.hits as f64 {
+                (row.hit_ratio, row.assumed_lookups) = (None, row.hits);
+                doubtful.push(format!("`{}`", row.pattern));
+            }
+        }
+        if !doubtful.is_empty() {
+            self.warnings.push(format!(
+                "The server evicts, and has counted more misses than the log shows. They may be those of {}, which nothing stores again after a miss.",
+                cachebench_model::stats::format::list(&doubtful, 3)
+            ));
+        }
+    }
+
     /// Shortens the ids in the names of keys, which can be secrets such as the ids of sessions.
     pub fn shorten_names(&mut self) {
         for row in &mut self.patterns {
@@ -166,5 +195,32 @@ impl PatternRow {
             largest_key: None,
             ..self
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The log shows 400 misses in 1,300 lookups.
+    #[test]
+    fn misses_that_only_the_server_has_counted_take_the_hit_ratio_from_keys_that_are_never_stored_again()
+     {
+        let ratios = |counted: f64| {
+            let row = |hits: u64, misses: u64| PatternRow {
+                hits,
+                misses,
+                hit_ratio: Some(hits as f64 / (hits + misses) as f64),
+                ..PatternRow::default()
+            };
+            let mut table = KeyTable {
+                patterns: vec![row(600, 400), row(300, 0)],
+                ..KeyTable::default()
+            };
+            table.allow_for_unseen_misses(counted / 1300.0);
+            Vec::from_iter(table.patterns.iter().map(|row| row.hit_ratio))
+        };
+        assert_eq!(ratios(500.0), [Some(0.6), None]);
+        assert_eq!(ratios(410.0), [Some(0.6), Some(1.0)]);
     }
 }

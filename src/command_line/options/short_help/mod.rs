@@ -12,7 +12,7 @@ use cachebench_report::text::wrap;
 /// The width of the texts.
 const COLUMNS: usize = 80;
 
-const TEXTS: [(&str, &str); 10] = [
+const TEXTS: [(&str, &str); 11] = [
     ("bench", include_str!("bench.txt")),
     ("check", include_str!("check.txt")),
     ("fit", include_str!("fit.txt")),
@@ -23,6 +23,7 @@ const TEXTS: [(&str, &str); 10] = [
     ("redis-cli", include_str!("redis-cli.txt")),
     ("run", include_str!("run.txt")),
     ("simulate", include_str!("simulate.txt")),
+    ("tune", include_str!("tune.txt")),
 ];
 
 /// The help to print instead of clap's `usage`, if `args` ask for the short one.
