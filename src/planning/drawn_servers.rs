@@ -252,6 +252,36 @@ fn assert_near_truth(setup: Setup, outlook: &Outlook, rooms: &[usize]) {
     }
 }
 
+/// Even if each of the 40 lookups a second stores a key, a TTL of 5 s leaves only 200 of them.
+#[test]
+fn a_watch_does_not_ask_for_more_memory_than_a_shorter_ttl_can_fill() {
+    let mut server = Server::warm(Setup {
+        ttl_s: 600.0,
+        ..USUAL
+    });
+    let capture = server.capture(300);
+    let options = |_: &str| PatternOptions {
+        new_ttl_s: Some(5.0),
+        ..PatternOptions::default()
+    };
+    let predictor = Predictor::new(
+        &Sources {
+            options: &options,
+            ..sources(&capture)
+        },
+        1.0,
+    )
+    .unwrap();
+    let outlook = predictor.outlook(&["allkeys-lru".to_owned()], &|_| ());
+    let [enough, ample] = [300, 30_000].map(|room| {
+        outlook.curves[0]
+            .hit_ratio(server.bytes(room) as f64)
+            .unwrap()
+            .value
+    });
+    assert!(ample - enough < 0.002, "{enough} and {ample}");
+}
+
 #[test]
 fn a_watch_of_a_server_that_refuses_writes_observes_no_size() {
     let mut capture = Server::warm(USUAL).capture(300);

@@ -15,6 +15,8 @@ use cachebench_traces::Traces;
 
 /// The requests after the cache has filled are judged in so many parts.
 const PARTS: usize = 3;
+/// This share of them does not count, because LFU is still learning which keys are popular, as it does only once on a server.
+const LEARNING_SHARE: f64 = 0.25;
 
 /// Requests, and today's server.
 pub struct Replay<'a> {
@@ -166,7 +168,7 @@ impl Replay<'_> {
     }
 }
 
-/// The reads by which settings are judged: those of the measured phases, from the first eviction on. Before it, all settings do the same.
+/// The reads by which settings are judged: the later ones of the measured phases. Before the first eviction, all settings do the same.
 struct Window {
     phases: Vec<usize>,
     /// The share of the reads of these phases that precedes it.
@@ -198,7 +200,8 @@ impl Window {
         let has_evicted =
             |interval: &&CacheInterval| interval.state.is_some_and(|state| state.evicted_keys > 0);
         let first = intervals.iter().position(has_evicted).unwrap_or(0);
-        window.skipped = reads(&intervals[..first]) / reads(&intervals);
+        let filling = reads(&intervals[..first]) / reads(&intervals);
+        window.skipped = filling + LEARNING_SHARE * (1.0 - filling);
         window.reads_per_s = reads(&intervals)
             / intervals
                 .iter()

@@ -34,12 +34,15 @@ const COMMON_WORD_IN: usize = 4;
 const SMALL_WORD_IN: usize = 200;
 /// Small words say nothing about the others if together they have at most one in this number of keys. Users have a longer tail.
 const SMALL_WORDS_IN: usize = 10;
+/// More numbers after a `v` are ids, such as those of videos.
+const VERSIONS_MAX: usize = 4;
 
 /// Returns the pattern of each name. Names may be cut after 200 bytes.
 #[must_use]
 pub fn patterns(names: &[Vec<u8>]) -> Vec<String> {
     let mut detailed = of_traces::of_names(names);
     mask_varying_words(&mut detailed);
+    tell_versions_apart(names, &mut detailed);
     let short: Vec<_> = detailed.iter().map(|pattern| first_word(pattern)).collect();
     let (common, common_short) = (frequent(names, &detailed), frequent(names, &short));
     let chosen = detailed.iter().zip(&short).map(|(detailed, short)| {
@@ -70,6 +73,47 @@ pub fn printable_name(name: &[u8]) -> String {
 pub fn with_short_ids(name: &str, pattern: &str) -> String {
     let own = (pattern == "*").then(|| of_traces::of_names(&[name.into()]).concat());
     cachebench_support::mask::key_name(name, own.as_deref().unwrap_or(pattern))
+}
+
+/// Gives `menu:v1:*` and `menu:v2:*` patterns of their own, because the keys of an old version are often abandoned.
+fn tell_versions_apart(names: &[Vec<u8>], patterns: &mut [String]) {
+    let mut versions = BTreeMap::<String, BTreeMap<Option<String>, usize>>::new();
+    for (name, pattern) in names
+        .iter()
+        .zip(&*patterns)
+        .filter(|(_, pattern)| pattern.contains("v*"))
+    {
+        *versions
+            .entry(pattern.clone())
+            .or_default()
+            .entry(with_version(pattern, name))
+            .or_default() += 1;
+    }
+    versions.retain(|_, keys| {
+        (2..=VERSIONS_MAX).contains(&keys.len()) && keys.values().all(|keys| *keys >= KEYS_MIN)
+    });
+    for (name, pattern) in names.iter().zip(patterns) {
+        if versions.contains_key(pattern)
+            && let Some(own) = with_version(pattern, name)
+        {
+            *pattern = own;
+        }
+    }
+}
+
+/// Puts the version in `name`, such as `v2`, in the place of `v*` in its `pattern`.
+fn with_version(pattern: &str, name: &[u8]) -> Option<String> {
+    let mut parts: Vec<&str> = pattern.split(':').collect();
+    let place = parts.iter().position(|part| *part == "v*")?;
+    let is_version = |part: &&[u8]| matches!(part, [b'v', digits @ ..] if (1..=3).contains(&digits.len()) && digits.iter().all(u8::is_ascii_digit));
+    let mut of_name = name.split(|byte| *byte == b':');
+    parts[place] = str::from_utf8(of_name.find(is_version)?).ok()?;
+    // The `*` of the version also stood for an identifier that follows it.
+    if of_name.next().is_some_and(|next| masked(next) == "*") && parts.get(place + 1) != Some(&"*")
+    {
+        parts.insert(place + 1, "*");
+    }
+    Some(parts.join(":"))
 }
 
 /// Replaces the words that vary as data does, such as the users in `inbox:jane:*`, who have many keys each.
@@ -291,6 +335,13 @@ mod tests {
             stored(50, |id| format!(":1:product:{id}")),
             [":1:product:*"]
         );
+    }
+
+    #[test]
+    fn a_few_versions_have_a_pattern_each() {
+        let menus = |versions: usize| stored(300, |id| format!("menu:v{}:{id}", 1 + id % versions));
+        assert_eq!(menus(2), ["menu:v1:*", "menu:v2:*"]);
+        assert_eq!([menus(1), menus(20)], [["menu:v*"], ["menu:v*"]]);
     }
 
     #[test]

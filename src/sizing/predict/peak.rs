@@ -6,6 +6,11 @@ use crate::chance::SIGMAS;
 use crate::fit::fitted::FittedPattern;
 
 impl FittedPattern {
+    /// Whether the `new_ttl_s` of a scenario is shorter than today's.
+    pub(crate) fn is_shortened_by(&self, new_ttl_s: Option<f64>) -> bool {
+        new_ttl_s.is_some_and(|ttl_s| ttl_s < self.population.grid.longest_ttl_s())
+    }
+
     /// The variance of the memory of so many `keys` with so many `bytes`, as keys and members come and go.
     fn variance(&self, keys: f64, bytes: f64, gained_bytes: f64) -> f64 {
         let (passing, member, rising) = self.executed.as_ref().map_or((0.0, 0.0, 0.0), |one| {
@@ -40,8 +45,7 @@ impl Predictor {
             let living = (keys - row.expired.median()).max(f64::MIN_POSITIVE);
             let more = (living / self.recorded_keys(scenario, place, &forecast.ages)).max(1.0);
             // The log has seen its peak with today's TTL.
-            let is_shortened = scenario.ttls_s[place]
-                .is_some_and(|ttl_s| ttl_s < pattern.population.grid.longest_ttl_s());
+            let is_shortened = pattern.is_shortened_by(scenario.ttls_s[place]);
             let seen = if pattern.has_ttl() && !is_shortened {
                 pattern.peak_bytes() * more * keys / living
             } else {

@@ -169,6 +169,17 @@ impl Predictor {
     }
 }
 
+/// The size beyond which a cache gains nothing. What larger ones gain with today's TTLs is no reason for memory that the keys cannot fill
+/// with shorter ones.
+fn filled_bytes(model: &MissCurve, scenario: &Scenario, predictor: &Predictor) -> f64 {
+    let mut ttls_s = scenario.ttls_s.iter().zip(&predictor.fitted.patterns);
+    if ttls_s.any(|(ttl_s, pattern)| pattern.is_shortened_by(*ttl_s)) {
+        model.last().bytes
+    } else {
+        f64::INFINITY
+    }
+}
+
 impl Reference {
     pub(super) fn correct(
         &self,
@@ -195,11 +206,12 @@ impl Reference {
             .iter()
             .map(|point| in_scenario(point.bytes));
         let sizes = sorted(sizes.chain(model.points().iter().map(|point| point.bytes)));
+        let filled_bytes = filled_bytes(model, scenario, predictor);
         let mut curve = MissCurve::from_bytes(0.0, 0.0);
         for bytes in sizes {
             let own = model.at(bytes);
-            let [known, usual] =
-                [&self.known, &self.model].map(|curve| curve.at((bytes - fixed) / copies).misses);
+            let [known, usual] = [&self.known, &self.model]
+                .map(|curve| curve.at((bytes.min(filled_bytes) - fixed) / copies).misses);
             let change = (own.misses.value + TINY) / (usual.value + TINY);
             // Where the model has hardly any misses left, their quotient says nothing about those that it lacks.
             let value = own.misses.value

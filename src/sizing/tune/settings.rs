@@ -12,7 +12,7 @@ const MORE_SAMPLES: u32 = 10;
 const LOG_FACTORS: [u32; 5] = [0, 1, 2, 4, 10];
 const DECAYS_MIN: [u32; 5] = [1, 3, 10, 30, 60];
 /// A smaller share of the misses is not worth a change, and may be chance.
-const SAVING_MIN: f64 = 0.01;
+const SAVING_MIN: f64 = 0.005;
 
 /// A `maxmemory-policy` with its parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -35,7 +35,7 @@ fn a_crossed_limit_ends_a_run_and_fails_a_gate() {
     let cases = "\
 run | stop_if: [ misses > 5 ] | read: { rate: 100/s, for: 1h } | misses > 5
 gate | stop_if: [ misses > 5 ]; expect: [ errors < 1M ] | read: { rate: 100/s, for: 1h } | misses > 5
-simulate | stop_if: [ misses > 5 ] | read | read.misses <= 5";
+simulate | stop_if: [ misses > 5 ] | read | misses > 5";
     must_name_the_setting(cases, 3, "");
 }
 
