@@ -152,7 +152,7 @@ impl Arguments {
                 .tune()?)
             }
             _ if !predictor.has_formulas() => {
-                let why = "no formula describes this traffic, so `tune` can only compare settings for it; leave out --keep and `compare`";
+                let why = "no formula describes this traffic, so `tune` can only compare settings for it; leave out --keep, and remove any `compare` with --set compare=";
                 Err(BadInput(why.to_owned()).into())
             }
             _ => Ok(predictor.tune(settings, maxmemory)),

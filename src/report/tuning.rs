@@ -37,12 +37,15 @@ pub struct TuningReport {
 
 impl TuningReport {
     pub fn new(tuning: Tuning) -> Self {
-        let sentences = tell_losses(&tuning)
-            .into_iter()
-            .chain([tell_advice(&tuning)]);
+        let mut sentences = tell_losses(&tuning);
+        sentences.push(tell_advice(&tuning));
+        if tuning.kept.is_empty() && tuning.losses.len() > 1 {
+            sentences
+                .push("If some keys must never be evicted, name them with `--keep`.".to_owned());
+        }
         Self {
             schema: SCHEMA,
-            answer: Vec::from_iter(sentences).join(" "),
+            answer: sentences.join(" "),
             costs: costs(&tuning),
             tuning,
             files: Vec::new(),
@@ -51,6 +54,9 @@ impl TuningReport {
 
     pub fn plots(&self) -> Vec<Plot> {
         let tuning = &self.tuning;
+        if tuning.refuses_writes {
+            return Vec::new();
+        }
         let named = ["today's settings", "recommended"]
             .into_iter()
             .zip(tuning.hit_ratio_curves());
@@ -242,6 +248,9 @@ fn costs(tuning: &Tuning) -> Vec<String> {
         if settings.policy == "noeviction" && settings != today {
             costs.push("A full server with noeviction refuses writes. Its size is for the traffic of the source, so add room for busier times.".to_owned());
         }
+        if tuning.refuses_writes && settings.policy.starts_with("allkeys") {
+            costs.push("This policy can evict any key. Name those that the application cannot fetch again with `--keep`.".to_owned());
+        }
         if settings.is_lfu() && settings != today {
             let time = about(
                 settings
@@ -281,6 +290,7 @@ fn remedies(tuning: &Tuning) -> TableOf<&Remedy> {
         }
         None => "not promised".to_owned(),
     };
+    let refuses = |remedy: &Remedy| remedy.kind == Kind::Today && tuning.refuses_writes;
     let mut patterns: Vec<_> = tuning.today.misses_per_second.iter().collect();
     patterns.sort_by(|(_, one), (_, other)| other.total_cmp(one));
     patterns.retain(|(_, misses)| **misses >= 0.01 * tuning.today.misses());
@@ -288,7 +298,11 @@ fn remedies(tuning: &Tuning) -> TableOf<&Remedy> {
         .column(Column::words("remedy"), |remedy| name(remedy))
         .column("memory", |remedy| format::bytes(remedy.bytes() as f64))
         .column("hit ratio", |remedy| {
-            words::hit_ratio(tuning.hit_ratio(remedy.misses()))
+            if refuses(remedy) {
+                "refuses writes".to_owned()
+            } else {
+                words::hit_ratio(tuning.hit_ratio(remedy.misses()))
+            }
         });
     for (pattern, _) in patterns.iter().take(PATTERN_COLUMNS) {
         let title = if tuning.today.misses_per_second.len() == 1 {
@@ -297,13 +311,11 @@ fn remedies(tuning: &Tuning) -> TableOf<&Remedy> {
             format!("{pattern} misses/s")
         };
         table = table.column(Column::figures(title), |remedy| {
-            estimated_count(
-                remedy
-                    .misses_per_second
-                    .get(*pattern)
-                    .copied()
-                    .unwrap_or(0.0),
-            )
+            let misses = remedy
+                .misses_per_second
+                .get(*pattern)
+                .filter(|_| !refuses(remedy));
+            misses.map(|misses| estimated_count(*misses))
         });
     }
     table.column_if(!tuning.kept.is_empty(), Column::words("keeps"), |remedy| {
@@ -351,7 +363,14 @@ fn changes(tuning: &Tuning) -> Vec<Block> {
             )));
             blocks.push(listing(&lines));
         } else if !lines.is_empty() {
-            blocks.push(sentence(format!("In redis.conf{each} of today's server:")));
+            let when = if remedy.kind == Kind::Split {
+                ", once these keys have moved"
+            } else {
+                ""
+            };
+            blocks.push(sentence(format!(
+                "In redis.conf{each} of today's server{when}:"
+            )));
             blocks.push(listing(&lines));
             blocks.push(sentence("Or while it runs:".to_owned()));
             blocks.push(listing(&Vec::from_iter(

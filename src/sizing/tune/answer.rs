@@ -12,6 +12,8 @@ use crate::answer::{Curve, CurvePoint, Estimate};
 pub const MULTIPLES: [f64; 6] = [1.0 / 3.0, 0.5, 0.7, 1.0, 1.4, 2.0];
 /// The pattern of the server that gets all keys which no other server has.
 pub const ALL_KEYS: &str = "*";
+/// A second server is worth its trouble only if it saves this share of the misses.
+const SECOND_SERVER_SAVING: f64 = 0.03;
 
 /// What today's server loses, and what can be done about it.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -20,7 +22,7 @@ pub struct Tuning {
     pub losses: Vec<Loss>,
     /// Today's server.
     pub today: Remedy,
-    /// Whether today's server cannot evict enough keys, and so refuses writes.
+    /// Whether today's server cannot evict enough keys, and so refuses writes. The misses of `today` are then unreliable.
     pub refuses_writes: bool,
     /// The best remedy of each kind. Without --keep, only other settings are tried.
     pub remedies: Vec<Remedy>,
@@ -152,10 +154,13 @@ pub(super) fn best_keeping<'a>(
     remedies: impl Iterator<Item = &'a Remedy>,
 ) -> Option<&'a Remedy> {
     let bytes = |remedy: &Remedy| remedy.bytes().max(today.bytes());
+    let cost = |remedy: &Remedy| {
+        remedy.misses() * (1.0 + SECOND_SERVER_SAVING * (remedy.servers.len() - 1) as f64)
+    };
     (remedies.filter(|remedy| remedy.keeps)).min_by(|one, other| {
         bytes(one)
             .cmp(&bytes(other))
-            .then(one.misses().total_cmp(&other.misses()))
+            .then(cost(one).total_cmp(&cost(other)))
     })
 }
 
@@ -169,7 +174,7 @@ impl Tuning {
                 .contains(&part)
                 .then(|| less * (more / less).powf(part))
         };
-        if self.kept.is_empty() && self.recommended.kind == Kind::Settings {
+        if self.kept.is_empty() && !self.refuses_writes && self.recommended.kind == Kind::Settings {
             let bytes = self.curves[0].array_windows().find_map(between);
             self.memory_worth = bytes.map(|bytes| bytes / self.today.bytes() as f64);
         }
