@@ -134,7 +134,8 @@ impl Arguments {
             return Err(BadInput(disagreement.to_string()).into());
         }
         let (policy, maxmemory) = predictor.todays_limits();
-        let (settings, maxmemory) = (todays_settings(&loaded, policy), limit(maxmemory)?);
+        let settings = todays_settings(&loaded, policy);
+        let maxmemory = limit(maxmemory)?;
         match &loaded.requests {
             Some(experiment)
                 if !predictor.has_formulas()

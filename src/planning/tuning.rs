@@ -71,7 +71,7 @@ impl Replay<'_> {
         let unchanged = remedy(Kind::Today, 0).ok_or_else(|| {
             BadInput("no key fits into today's memory; check --maxmemory".to_owned())
         })?;
-        let remedies = Vec::from_iter(remedy(Kind::Settings, 1));
+        let remedies: Vec<_> = remedy(Kind::Settings, 1).into_iter().collect();
         let fates = repetition.fates.as_deref();
         let tuning = Tuning {
             losses: fates.map_or_default(|fates| losses(&fates.all, &fates.groups)),
@@ -220,13 +220,14 @@ impl Window {
             .filter(|interval| interval.reads() > 0)
     }
 
-    /// The miss ratio in each part that has reads.
+    /// Splits the reads after the warm-up into [`PARTS`] equal periods, and returns the miss ratio of each that is not empty.
     fn misses_by_part(&self, repetition: &Repetition) -> Vec<f64> {
         let all: f64 = self
             .intervals(repetition)
             .map(|interval| interval.reads() as f64)
             .sum();
-        let (mut parts, mut before) = ([(0.0, 0.0); PARTS], 0.0);
+        let mut parts = [(0.0, 0.0); PARTS];
+        let mut before = 0.0;
         for interval in self.intervals(repetition) {
             let middle = (before + interval.reads() as f64 / 2.0) / all;
             before += interval.reads() as f64;

@@ -77,10 +77,11 @@ impl TuningReport {
         let how_to_read = "Each line shows the hit ratio that one configuration would have with other amounts of memory. In a split, the \
                            server that evicts gets the difference.";
         let svg = policies::draw_explained(&outlook, &[], how_to_read);
-        Vec::from_iter(svg.map(|svg| Plot {
+        let plot = svg.map(|svg| Plot {
             name: "hit_ratio_by_memory",
             svg,
-        }))
+        });
+        plot.into_iter().collect()
     }
 
     pub fn describe(&self, plots: &[Plot]) -> Document {
@@ -119,7 +120,7 @@ impl TuningReport {
     }
 }
 
-/// A time with at most two significant digits.
+/// Formats a duration in whole seconds, or in whole minutes from two minutes on.
 fn about(seconds: f64) -> String {
     let unit = if seconds < 120.0 { 1.0 } else { 60.0 };
     long_seconds((seconds / unit).round().max(1.0) * unit)
@@ -179,7 +180,8 @@ fn tell_losses(tuning: &Tuning) -> Vec<String> {
 }
 
 fn tell_advice(tuning: &Tuning) -> String {
-    let (today, remedy) = (&tuning.today, &tuning.recommended);
+    let today = &tuning.today;
+    let remedy = &tuning.recommended;
     let [before, after] =
         [today, remedy].map(|remedy| words::hit_ratio(tuning.hit_ratio(remedy.misses())));
     let effect = if tuning.refuses_writes {
@@ -187,7 +189,8 @@ fn tell_advice(tuning: &Tuning) -> String {
     } else {
         format!("The hit ratio goes from {before} to {after}")
     };
-    let (kept, memory) = (named(&tuning.kept), format::bytes(remedy.bytes() as f64));
+    let kept = named(&tuning.kept);
+    let memory = format::bytes(remedy.bytes() as f64);
     match remedy.kind {
         Kind::Today if !tuning.kept.is_empty() && !today.keeps => {
             format!("Change nothing now, but the source cannot show that {kept} will always fit.")
@@ -292,7 +295,7 @@ fn remedies(tuning: &Tuning) -> TableOf<&Remedy> {
     };
     let refuses = |remedy: &Remedy| remedy.kind == Kind::Today && tuning.refuses_writes;
     let mut patterns: Vec<_> = tuning.today.misses_per_second.iter().collect();
-    patterns.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+    patterns.sort_by(|(_, a), (_, b)| b.total_cmp(a));
     patterns.retain(|(_, misses)| **misses >= 0.01 * tuning.today.misses());
     let mut table = TableOf::new(std::iter::once(&tuning.today).chain(&tuning.remedies))
         .column(Column::words("remedy"), |remedy| name(remedy))
@@ -311,10 +314,10 @@ fn remedies(tuning: &Tuning) -> TableOf<&Remedy> {
             format!("{pattern} misses/s")
         };
         table = table.column(Column::figures(title), |remedy| {
-            let misses = remedy
-                .misses_per_second
-                .get(*pattern)
-                .filter(|_| !refuses(remedy));
+            if refuses(remedy) {
+                return None;
+            }
+            let misses = remedy.misses_per_second.get(*pattern);
             misses.map(|misses| estimated_count(*misses))
         });
     }
@@ -330,7 +333,9 @@ fn lines(server: &Server, today: Option<&Server>, masters: u64) -> Vec<String> {
             "maxmemory",
             cachebench_support::words::bytes(server.bytes.div_ceil(masters)),
         );
-        Vec::from_iter([memory].into_iter().chain(server.settings.all_directives()))
+        let mut directives = vec![memory];
+        directives.extend(server.settings.all_directives());
+        directives
     };
     let known = today.map_or_default(all);
     let new = all(server)
@@ -373,9 +378,11 @@ fn changes(tuning: &Tuning) -> Vec<Block> {
             )));
             blocks.push(listing(&lines));
             blocks.push(sentence("Or while it runs:".to_owned()));
-            blocks.push(listing(&Vec::from_iter(
-                lines.iter().map(|line| format!("CONFIG SET {line}")),
-            )));
+            let commands: Vec<_> = lines
+                .iter()
+                .map(|line| format!("CONFIG SET {line}"))
+                .collect();
+            blocks.push(listing(&commands));
         }
     }
     if !remedy.ttls.is_empty() {

@@ -133,7 +133,8 @@ fn optimal_caches(pass: &Pass<'_>, mut sizes: Vec<(usize, u64)>) -> Vec<Simulate
         Simulated::Optimal(indices, optimal)
     };
     sizes.sort_by_key(masters);
-    (sizes.chunk_by(|one, other| masters(one) == masters(other)))
+    sizes
+        .chunk_by(|a, b| masters(a) == masters(b))
         .map(combine)
         .collect()
 }

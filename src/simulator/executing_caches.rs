@@ -203,8 +203,10 @@ fn work(
                         }
                         together => {
                             executor.run(unlimited, &steps);
-                            for request in unlimited.requests.iter_mut().filter(|_| has_slots) {
-                                request.slot = slot::of_key(steps.keys.name(request.key));
+                            if has_slots {
+                                for request in &mut unlimited.requests {
+                                    request.slot = slot::of_key(steps.keys.name(request.key));
+                                }
                             }
                             together.run(&unlimited.requests);
                             unlimited.requests.clear();

@@ -245,7 +245,8 @@ fn with_parallel_phases(plan: &Plan, first: usize) -> String {
         .iter()
         .take_while(|phase| phase.beside);
     let phases = std::iter::once(&plan.phases[first]).chain(beside);
-    Vec::from_iter(phases.map(|phase| phase.name.as_str())).join(" + ")
+    let names: Vec<_> = phases.map(|phase| phase.name.as_str()).collect();
+    names.join(" + ")
 }
 
 /// Names what the last repetition of `passes` has left out.

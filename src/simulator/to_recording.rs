@@ -192,8 +192,9 @@ fn judged(
         // Where these metrics have no value, a run would have none either, so the expectation fails as in a run.
         let mut all = plan.expect.iter();
         verdict.left.is_some() && verdict.right.is_some()
-            || all.any(|one| {
-                one.text == verdict.text && (is_about_reads(one) || is_about_fates_or_outages(one))
+            || all.any(|expect| {
+                expect.text == verdict.text
+                    && (is_about_reads(expect) || is_about_fates_or_outages(expect))
             })
     });
     let mut unknown: Vec<_> = unknown
@@ -327,7 +328,7 @@ fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
         (
             stop_if::conditions(plan)
                 .iter()
-                .any(|stop| !Totals::tell(stop.measure)),
+                .any(|stop| !Totals::supports(stop.measure)),
             "the conditions of `stop_if` about latency, throughput or lengths were not checked, because a simulation does not compute \
              them; use `cachebench run`",
         ),

@@ -16,8 +16,8 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Whether the counts are enough to tell `measure`.
-    pub fn tell(measure: PhaseMeasure) -> bool {
+    /// Whether `measure` can be computed from these counters. Latencies and rates per second cannot.
+    pub fn supports(measure: PhaseMeasure) -> bool {
         use PhaseMeasure::{ErrorRate, Errors, HitRatio, Misses};
         matches!(measure, Errors | ErrorRate | Misses | HitRatio)
     }

@@ -78,7 +78,7 @@ pub(super) fn all(run: &Run<'_>, findings: &[Finding]) -> Vec<String> {
 }
 
 fn ended_early(run: &Run<'_>) -> Option<String> {
-    // A simulation goes on after a failure.
+    // A simulation computes all phases even after a `stop_if` condition is met, so it never ends early.
     if run.is_complete() || run.basis == Basis::Simulated {
         return None;
     }

@@ -120,7 +120,8 @@ impl Cluster {
         let slot = (self.hot_slots.get(self.phase))
             .map_or(place.slot, |hot| hot.real_slot(place.slot, self.sent));
         let master = usize::from(self.topology.owner(slot));
-        let (roles, requests) = (&self.roles[master], &mut self.requests[self.phase][master]);
+        let roles = &self.roles[master];
+        let requests = &mut self.requests[self.phase][master];
         let is_down = self.topology.is_down(master, request.at_ms);
         let has_readers = request.kind.is_read() && !roles.readers.is_empty();
         // Replicas go on serving reads without their master, unless the whole cluster is down.

@@ -63,9 +63,10 @@ pub fn failover_time(plan: &Plan) -> Option<Duration> {
 pub fn stop_time(plan: &Plan) -> Option<Duration> {
     let needs_all_slots =
         is_redis_cluster(plan) && plan.directive("cluster-require-full-coverage") != Some("no");
-    Some(Duration::from_millis(
-        timeout_ms(plan).filter(|_| needs_all_slots)? + AGREEMENT_MS,
-    ))
+    if !needs_all_slots {
+        return None;
+    }
+    Some(Duration::from_millis(timeout_ms(plan)? + AGREEMENT_MS))
 }
 
 /// The time from the restart of a master until it serves its keys.
@@ -111,7 +112,7 @@ pub(super) enum Effect {
 pub(super) struct Roles {
     /// The node that takes the writes and evicts, or will when the running failover has ended.
     pub(super) master: usize,
-    /// The nodes that take the reads in turn; empty if the master takes all.
+    /// The nodes to which reads are sent round-robin. It is empty if all reads go to the master.
     pub(super) readers: Vec<usize>,
 }
 
@@ -171,14 +172,14 @@ pub(super) struct Topology {
     outages: Vec<Outage>,
 }
 
-/// A time in which a master was down. As in a run, it counts only as far as requests have met it.
+/// A period in which a master was down. As in a run, it is reported only if a request failed during it.
 #[derive(Clone)]
 struct Outage {
     master: usize,
     down_ms: Range<u64>,
     /// Whether a replica has served a read of this master before any request failed.
     was_served: bool,
-    /// From when on clients have noticed it; `None` if no request has failed.
+    /// The start of the outage as the report shows it. It is `None` until a request fails.
     noticed_ms: Option<u64>,
 }
 
@@ -251,7 +252,7 @@ impl Topology {
         }
     }
 
-    /// The number of nodes in the shard of a master.
+    /// The size of the shard: the master and its replicas, including nodes that are down.
     pub(super) fn nodes(&self, master: usize) -> usize {
         self.shards[master].is_alive.len()
     }
@@ -571,7 +572,11 @@ impl Topology {
                         .read_from
                         .iter()
                         .any(|nodes| *nodes != ReadFrom::Masters);
-                Vec::from_iter((!is_still_read).then_some(Effect::Emptied(master)))
+                if is_still_read {
+                    Vec::new()
+                } else {
+                    vec![Effect::Emptied(master)]
+                }
             }
         }
     }

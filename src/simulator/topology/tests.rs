@@ -254,7 +254,8 @@ fn the_optimal_policy_has_only_the_room_of_the_master_with_the_keys() {
             "target: {{ {target} }}\nkeys: {{ name: '{{acme}}:{{i}}', count: 3k }}\nphases: [ read: {{ {READS} }} ]"
         );
         let mut experiment = cachebench_workload::parse(&yaml).unwrap();
-        let (traces, size) = (Traces::default(), crate::CacheSize::Keys(keys));
+        let traces = Traces::default();
+        let size = crate::CacheSize::Keys(keys);
         let settings = variants::choose(
             &mut experiment,
             &traces,
@@ -276,10 +277,12 @@ fn a_master_that_never_comes_back_fails_an_expectation_about_its_recovery() {
          expect: [ day.recovery < 5s ]",
         reads()
     ));
-    assert_eq!(
-        Vec::from_iter(recording.expectations.iter().map(|verdict| verdict.held)),
-        [false]
-    );
+    let held: Vec<_> = recording
+        .expectations
+        .iter()
+        .map(|verdict| verdict.held)
+        .collect();
+    assert_eq!(held, [false]);
 }
 
 #[test]

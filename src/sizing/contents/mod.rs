@@ -531,9 +531,11 @@ impl Contents {
     pub fn add_eviction_age(&mut self, sampled: &[SampledKey]) -> Option<()> {
         let evicted_per_s = self.counters?.evicted_per_s.filter(|per_s| *per_s > 0.0)?;
         let policy = Policy(self.maxmemory_policy.clone());
-        let spared = self
-            .keys_without_ttl
-            .filter(|_| policy.evicts_only_with_ttl());
+        let spared = if policy.evicts_only_with_ttl() {
+            self.keys_without_ttl
+        } else {
+            None
+        };
         let all_wait_s = self.keys?.saturating_sub(spared.unwrap_or(0)) as f64 / evicted_per_s;
         let evictable = sampled
             .iter()
@@ -860,7 +862,8 @@ mod tests {
             memory_bytes: 100,
             ttl_s: None,
         };
-        contents.add_eviction_age(&Vec::from_iter((-300..300).map(key)));
+        let sampled: Vec<_> = (-300..300).map(key).collect();
+        contents.add_eviction_age(&sampled);
         assert!(
             (contents.eviction_age_s.unwrap() - 300.0).abs() < 2.0
                 && !contents.is_eviction_age_a_bound

@@ -22,7 +22,8 @@ pub struct Tuning {
     pub losses: Vec<Loss>,
     /// Today's server.
     pub today: Remedy,
-    /// Whether today's server cannot evict enough keys, and so refuses writes. The misses of `today` are then unreliable.
+    /// Whether the current server answers writes with OOM errors, because its policy cannot evict enough keys.
+    /// The misses in `today` are then unreliable.
     pub refuses_writes: bool,
     /// The best remedy of each kind. Without --keep, only other settings are tried.
     pub remedies: Vec<Remedy>,
@@ -80,7 +81,7 @@ pub enum Kind {
     Memory,
 }
 
-/// One configuration with its results.
+/// A configuration of the servers, and the misses that are predicted for it.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Remedy {
     /// What it changes.
@@ -112,9 +113,9 @@ pub struct Server {
 }
 
 impl Server {
-    /// So many `masters` share its `bytes`.
+    /// `bytes` is the total memory, which is divided equally among the `masters`.
     pub fn new(patterns: Vec<String>, bytes: u64, masters: u64, settings: &Settings) -> Self {
-        let mut directives = BTreeMap::from_iter(settings.directives());
+        let mut directives: BTreeMap<_, _> = settings.directives().into_iter().collect();
         directives.insert("maxmemory", bytes.div_ceil(masters).to_string());
         Self {
             patterns,
@@ -157,11 +158,9 @@ pub(super) fn best_keeping<'a>(
     let cost = |remedy: &Remedy| {
         remedy.misses() * (1.0 + SECOND_SERVER_SAVING * (remedy.servers.len() - 1) as f64)
     };
-    (remedies.filter(|remedy| remedy.keeps)).min_by(|one, other| {
-        bytes(one)
-            .cmp(&bytes(other))
-            .then(cost(one).total_cmp(&cost(other)))
-    })
+    remedies
+        .filter(|remedy| remedy.keeps)
+        .min_by(|a, b| bytes(a).cmp(&bytes(b)).then(cost(a).total_cmp(&cost(b))))
 }
 
 impl Tuning {
@@ -222,10 +221,8 @@ mod tests {
         let today = remedy(Kind::Today, 100, 10.0, false);
         let best =
             |remedies: &[Remedy]| best_keeping(&today, remedies.iter()).map(|remedy| remedy.kind);
-        let (settings, memory) = (
-            remedy(Kind::Settings, 100, 8.0, false),
-            remedy(Kind::Memory, 300, 2.0, true),
-        );
+        let settings = remedy(Kind::Settings, 100, 8.0, false);
+        let memory = remedy(Kind::Memory, 300, 2.0, true);
         let ttl = remedy(Kind::Ttl, 90, 14.0, true);
         assert_eq!(
             best(&[

@@ -1,4 +1,4 @@
-//! Which patterns lose keys before their TTL on today's server.
+//! Finds the key patterns whose keys the current server evicts before they expire.
 
 use super::answer::Loss;
 use super::server_model::eviction_age_s;
@@ -44,8 +44,7 @@ impl Predictor {
             0.0 => today.median(place, room, |row| &row.bytes),
             sampled_keys => sampled_keys * patterns[place].bytes_today,
         };
-        let largest =
-            (0..patterns.len()).max_by(|one, other| bytes(*one).total_cmp(&bytes(*other)))?;
+        let largest = (0..patterns.len()).max_by(|a, b| bytes(*a).total_cmp(&bytes(*b)))?;
         let all: f64 = (0..patterns.len()).map(bytes).sum();
         (patterns.len() > 1).then(|| (patterns[largest].name.clone(), bytes(largest) / all))
     }

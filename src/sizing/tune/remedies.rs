@@ -90,7 +90,8 @@ impl Tuner<'_> {
     }
 
     fn tune(&self) -> Tuning {
-        let (predictor, fitted) = (self.predictor, &self.predictor.fitted);
+        let predictor = self.predictor;
+        let fitted = &predictor.fitted;
         let forecast = predictor.forecast(&predictor.scenario_of_today(1.0));
         let room = self.overhead.room(self.maxmemory as f64);
         let needed_bytes = forecast.memory.last().map_or(0.0, |bytes| bytes.median());
@@ -162,7 +163,7 @@ impl Tuner<'_> {
     }
 
     fn remedies(&self, whole: &ServerModel, today: &Remedy) -> Vec<Remedy> {
-        let mut remedies = Vec::from_iter(self.other_settings(whole));
+        let mut remedies: Vec<_> = self.other_settings(whole).into_iter().collect();
         if !self.kept().is_empty() && !today.keeps {
             remedies.extend(self.shorter_ttl());
             remedies.extend(self.split(today));
@@ -267,10 +268,8 @@ impl Tuner<'_> {
         if kept.len() == self.patterns().len() {
             return None;
         }
-        let (safe, rest) = (
-            ServerModel::new(self.predictor, &kept, false, self.overhead).starting_empty(),
-            self.rest(),
-        );
+        let safe = ServerModel::new(self.predictor, &kept, false, self.overhead).starting_empty();
+        let rest = self.rest();
         let no_eviction = Settings::of("noeviction");
         let policy = Policy(no_eviction.policy.clone());
         let safe_bytes = self.round_up(safe.needed_bytes(&policy, 1.0));

@@ -37,7 +37,7 @@ impl Overhead {
 pub(super) struct ServerModel {
     predictor: Predictor,
     overhead: Overhead,
-    /// Today's traffic under LRU, with the TTLs of the remedy.
+    /// The captured traffic with an LRU policy, and with any TTLs that the proposed configuration changes.
     scenario: Scenario,
     /// See [`Self::starting_empty`].
     first_wave_bytes: f64,
@@ -186,11 +186,14 @@ impl ServerModel {
         best
     }
 
-    /// For each of the `candidates`, the misses of each pattern if popular keys go out of use at once, and if they fade slowly.
+    /// Predicts the misses per second of each pattern, for each of the `candidates`.
+    ///
+    /// A short capture does not show how hot keys cool down, so there are two predictions: one for keys that stop being
+    /// read suddenly, and one for keys that lose their popularity slowly.
     fn readings(&self, maxmemory: f64, candidates: &[Settings]) -> Vec<[Vec<f64>; 2]> {
         let mut readings = Vec::new();
         let lru = |settings: &Settings| Policy(settings.policy.clone()).lru();
-        for same_scope in candidates.chunk_by(|one, other| lru(one) == lru(other)) {
+        for same_scope in candidates.chunk_by(|a, b| lru(a) == lru(b)) {
             readings.extend(self.readings_in_scope(maxmemory, &lru(&same_scope[0]), same_scope));
         }
         readings
@@ -203,7 +206,8 @@ impl ServerModel {
         lru: &Policy,
         candidates: &[Settings],
     ) -> Vec<[Vec<f64>; 2]> {
-        let (forecast, room) = (self.forecast(lru.clone()), self.overhead.room(maxmemory));
+        let forecast = self.forecast(lru.clone());
+        let room = self.overhead.room(maxmemory);
         let places = 0..forecast.patterns.len();
         let with_lru: Vec<f64> = places
             .clone()
@@ -226,10 +230,12 @@ impl ServerModel {
         let is_tried = sum(|row| &row.evicted_per_s) > 0.0 && !candidates.iter().all(is_plain);
         let baselines = is_tried.then(|| patterns.baselines(lru, age_s)).flatten();
         let readings = |settings: &Settings| {
-            let baselines = baselines.as_ref().filter(|_| !is_plain(settings));
-            let extra = baselines
-                .and_then(|baselines| patterns.compare(baselines, &Policy(settings.text())))
-                .unwrap_or_default();
+            let extra = match &baselines {
+                Some(baselines) if !is_plain(settings) => patterns
+                    .compare(baselines, &Policy(settings.text()))
+                    .unwrap_or_default(),
+                _ => Default::default(),
+            };
             [0, MEMBERS - 1].map(|member| {
                 let misses = with_lru.iter().enumerate();
                 misses

@@ -8,7 +8,7 @@ const LOG_FACTOR: u32 = 10;
 const DECAY_MIN: u32 = 1;
 /// With more samples, an eviction takes more CPU time, and hardly finds better keys.
 const MORE_SAMPLES: u32 = 10;
-/// The values that are tried for `lfu-log-factor` and `lfu-decay-time`. The search begins with every second one.
+/// The candidate values of `lfu-log-factor` and `lfu-decay-time`. The search first tries the 1st, 3rd and 5th of each.
 const LOG_FACTORS: [u32; 5] = [0, 1, 2, 4, 10];
 const DECAYS_MIN: [u32; 5] = [1, 3, 10, 30, 60];
 /// A smaller share of the misses is not worth a change, and may be chance.
@@ -24,7 +24,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// A policy with the default parameters.
+    /// Sets `maxmemory-policy`, and leaves the other directives at the defaults of Redis.
     pub fn of(policy: &str) -> Self {
         Self {
             policy: policy.to_owned(),

@@ -218,7 +218,11 @@ mod tests {
                 ..KeyTable::default()
             };
             table.allow_for_unseen_misses(counted / 1300.0);
-            Vec::from_iter(table.patterns.iter().map(|row| row.hit_ratio))
+            table
+                .patterns
+                .iter()
+                .map(|row| row.hit_ratio)
+                .collect::<Vec<_>>()
         };
         assert_eq!(ratios(500.0), [Some(0.6), None]);
         assert_eq!(ratios(410.0), [Some(0.6), Some(1.0)]);
